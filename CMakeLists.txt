@@ -138,7 +138,7 @@ custos_room(kmip_codec adapters/kmip USES json PRECOMPILED json_headers)
 # because a file with options of its own cannot be compiled in a batch.
 target_compile_options(custos_http PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
 
-custos_room(protocol messages/protocol USES async eventlog http jose retry tpm PRECOMPILED json_headers)
+custos_room(protocol messages/protocol USES async bootloader http jose retry tpm PRECOMPILED json_headers)
 custos_room(configuration messages/configuration USES kmip_codec protocol PRECOMPILED json_headers)
 
 custos_room(audit actors/audit USES protocol PRECOMPILED json_headers)

@@ -1,5 +1,7 @@
 #include "cli/session.hpp"
+
 #include "cli/fallback/login_client.hpp"
+#include "cli/status_check.hpp"
 
 #include "actors/coordinator/people/callers.hpp"
 #include "adapters/crypto/providers.hpp"
@@ -502,7 +504,9 @@ int run(int argc, const char* const* argv) {
     add(commands);
   app.app().require_subcommand(0, 1);
   if (const auto code = app.parse(argc, argv))
-    return *code;
+    return *code == runtime::exit_usage && is_status_check(std::span(argv, argv + argc))
+               ? check_unknown_exit
+               : *code;
   const auto* const given = commands.given();
   if (given == nullptr) {
     std::cerr << app.app().help();

@@ -55,6 +55,11 @@ plug_in_answer verdict_of_check(const std::vector<protocol::finding>& found,
   return out;
 }
 
+bool is_status_check(std::span<const char* const> words) {
+  const auto command = std::find(words.begin(), words.end(), std::string_view("status"));
+  return std::find(command, words.end(), std::string_view("--check")) != words.end();
+}
+
 plug_in_answer verdict_of_failure(std::string_view why) {
   return {check_unknown_exit, "CUSTOS UNKNOWN - " + plug_in_text(why) + "\n"};
 }

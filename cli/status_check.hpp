@@ -3,6 +3,8 @@
 
 #include "messages/protocol/finding.hpp"
 
+#include <span>
+
 namespace custos::cli {
 
 inline constexpr int check_unknown_exit = 3;
@@ -19,5 +21,8 @@ plug_in_answer verdict_of_check(const std::vector<protocol::finding>& found,
 
 /// Returns the verdict for a site that could not be asked.
 plug_in_answer verdict_of_failure(std::string_view why);
+
+/// Returns whether these words ask for the check, even if they have a mistake.
+bool is_status_check(std::span<const char* const> words);
 
 } // namespace custos::cli

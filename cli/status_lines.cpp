@@ -166,12 +166,19 @@ status_line hosts_line(const std::vector<trusted_overview>& clusters, bool is_cu
 }
 
 /// The text is empty if no host reports on its next boot.
-status_line next_boot_line(const std::vector<trusted_overview>& clusters) {
+status_line next_boot_line(const protocol::overview& site) {
+  const auto& clusters = site.trusted;
+  // The hosts check only once an hour, so the nodes may know better.
+  const bool withholds_keys = std::ranges::any_of(*site.findings, [](const protocol::finding& one) {
+    return one.code == "keys-locked" || one.code == "keys-stranded" ||
+           one.code == "primary-key-missing" || one.code == "key-refused";
+  });
   status_line out{"Next boot", ""};
   for (const auto& [name, words] :
        {std::pair{"no", " WOULD NOT COME BACK"},
         std::pair{"stale_initramfs", " with a STALE INITRAMFS"}, std::pair{"unknown", " unknown"},
-        std::pair{"yes", " would come back"}}) {
+        std::pair{"yes", withholds_keys ? " passed their last check, but see Key access"
+                                        : " would come back"}}) {
     std::int64_t hosts = 0;
     for (const auto& cluster : clusters)
       hosts += cluster.comes_back ? json::number_of(*cluster.comes_back, name) : 0;
@@ -217,7 +224,9 @@ status_line backup_line(const std::vector<authority_overview>& authorities,
                         const status_sheet& sheet, std::int64_t now) {
   if (sheet.has("no-backup"))
     return {"Last backup", "NEVER"};
-  if (sheet.has("backup-unknown"))
+  const auto is_in_future = [now](const auto& cluster) { return cluster.last_backup > now; };
+  if (sheet.has("backup-unknown") ||
+      (sheet.has("backup-in-future") && std::ranges::any_of(authorities, is_in_future)))
     return {"Last backup", "unknown"};
   std::int64_t oldest = now;
   for (const auto& cluster : authorities)
@@ -284,7 +293,7 @@ std::vector<status_line> status_lines(const protocol::overview& site, std::int64
   if (!site.trusted.empty()) {
     sheet.add_summary("Hosts", hosts_line(site.trusted, sheet.has("hosts-cut-off")));
     sheet.add_findings({"Other hosts"});
-    if (auto line = next_boot_line(site.trusted); !line.text.empty())
+    if (auto line = next_boot_line(site); !line.text.empty())
       sheet.add_summary("Next boot", std::move(line));
   }
   sheet.add_findings({"Approvals", "Verdicts"});

@@ -25,9 +25,9 @@ ANSWER_SECONDS_MAX = 110
 class Refused(Exception):
     """Its text is for the person; `exit_code` is one of docs/reference/troubleshooting.md."""
 
-    def __init__(self, why: str, exit_code: int = EXIT_FAILURE) -> None:
+    def __init__(self, why: str, exit_code: int = EXIT_FAILURE, is_lasting: bool = False) -> None:
         super().__init__(why)
-        self.exit_code = exit_code
+        self.exit_code, self.is_lasting = exit_code, is_lasting
 
 
 @dataclasses.dataclass(frozen=True)
@@ -104,9 +104,9 @@ class Agent:
             self._get_key(into, key.context, "--ciphertext", ciphertext.name,
                           *([f"--disk={device}"] if device else []))
 
-    def rewrap(self, key: Key) -> Key:
-        """The same key under the present primary key."""
-        question = {"op": "rewrap-key", "provider": key.provider, "ciphertext": key.ciphertext,
+    def _ask_about(self, key: Key, operation: str) -> dict[str, typing.Any]:
+        """Returns the agent's answer. Raises Refused if that is an error."""
+        question = {"op": operation, "provider": key.provider, "ciphertext": key.ciphertext,
                     "context": to_text(key.context.encode())}
         with socket.socket(socket.AF_UNIX) as connection:
             connection.settimeout(ANSWER_SECONDS_MAX)
@@ -114,6 +114,14 @@ class Agent:
             connection.sendall(json.dumps(question).encode() + b"\n")
             with connection.makefile("rb") as lines:
                 answer = json.loads(lines.readline() or '{"message": "the agent did not answer"}')
-        if "ciphertext" not in answer:
-            raise Refused(answer["message"])
-        return dataclasses.replace(key, ciphertext=answer["ciphertext"])
+        if "message" in answer:
+            raise Refused(answer["message"], is_lasting=answer.get("check") == "key-unusable")
+        return dict(answer)
+
+    def rewrap(self, key: Key) -> Key:
+        """The same key under the present primary key."""
+        return dataclasses.replace(key, ciphertext=self._ask_about(key, "rewrap-key")["ciphertext"])
+
+    def give_up(self, key: Key) -> None:
+        """Reports to the register of keys that this host no longer uses the key."""
+        self._ask_about(key, "give-up-key")

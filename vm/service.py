@@ -16,6 +16,7 @@ import handover
 import secret_store
 from agent import EXIT_UNAVAILABLE, Agent, Refused, key_file
 from definition import Key, Machine
+from departures import Departures
 from display import log
 from rewrap import Rewrap
 from secret_store import SecretStore
@@ -55,6 +56,7 @@ class Service:
     def __init__(self, connection: libvirt.virConnect, agent: Agent) -> None:
         self.connection, self.agent = connection, agent
         self.changed = threading.Event()
+        self.departures = Departures(agent)
         self.failures: dict[str, Failure] = {}  # by the machine's UUID
         self.to_check: set[str] = set()  # machines whose loaded keys must be opened again
         self.refused: set[str] = set()  # machines whose keys the host did not get at the last attempt
@@ -147,8 +149,11 @@ class Service:
 
     def catch_up(self, store: SecretStore) -> float:
         """Brings libvirt's secrets in line with its machines. Returns when to do that again."""
-        for guest in sorted(self.survey(store), key=self.is_urgent, reverse=True):
+        guests = self.survey(store)
+        for guest in sorted(guests, key=self.is_urgent, reverse=True):
             self.try_to_prepare(store, guest)
+        self.departures.see({guest.domain.UUIDString(): list(guest.keys.values()) for guest in guests},
+                            {domain.UUIDString() for domain in self.connection.listAllDomains()})
         return min([time.monotonic() + SURVEY_SECONDS, *(one.retry_at for one in self.failures.values())])
 
     def rewrap_all(self) -> None:
@@ -165,6 +170,7 @@ class Service:
         self.to_check = {guest.domain.UUIDString() for guest in self.guests()
                          if not guest.active and any(map(store.has, guest.keys.values()))}
         self.rewrap_all()
+        self.departures.report_all()
         self.changed.set()
 
 

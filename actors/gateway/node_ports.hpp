@@ -15,6 +15,7 @@
 #include "messages/keys.hpp"
 #include "messages/kmip/requests.hpp"
 #include "messages/local.hpp"
+#include "messages/protocol/backup_night.hpp"
 #include "messages/protocol/keyprovider/register/own_keys.hpp"
 #include "messages/protocol/keyprovider/use_table.hpp"
 #include "messages/short_evidence.hpp"
@@ -199,6 +200,14 @@ struct node_ports {
   std::function<std::int64_t()> last_backup = [] { return std::int64_t{0}; };
   /// Returns the same for the backups that a client has read back.
   std::function<std::int64_t()> last_stored_backup = [] { return std::int64_t{0}; };
+  /// The native providers with a primary key in use that this node's newest backup lacks.
+  std::function<std::vector<std::string>()> not_in_backup = [] {
+    return std::vector<std::string>();
+  };
+  /// The outcome of this server's last daily backup, if no coordinator has received it.
+  std::function<std::optional<protocol::backup_night>()> unreported_night = [] {
+    return std::nullopt;
+  };
   /// Counts a backup as of now, and as read back if `is_stored` is set.
   std::function<async<>(bool is_stored)> count_backup = [](bool) -> async<> {
     co_return result<void>();

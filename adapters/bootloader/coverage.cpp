@@ -9,6 +9,15 @@
 
 namespace custos::bootloader {
 
+namespace {
+constexpr std::uint32_t stub_arguments_pcr = 12;
+}
+
+bool shows_software(std::uint32_t pcr) {
+  return pcr == programs_pcr || pcr == commands_pcr || pcr == files_pcr || pcr == sections_pcr ||
+         pcr == stub_arguments_pcr;
+}
+
 std::string boot_coverage::missing() const {
   std::vector<std::string> parts;
   if (!kernel)
@@ -24,12 +33,13 @@ std::string boot_coverage::missing() const {
 
 boot_coverage coverage_of(std::span<const predicted_event> events) {
   namespace type = eventlog::event_type;
-  constexpr std::uint32_t outside_arguments_pcr = 12;
   const auto count = [events](std::uint32_t pcr, std::uint32_t kind, std::string_view part = "") {
     return std::ranges::count_if(events, [&](const predicted_event& e) {
+      if (e.pcr != pcr || e.type != kind)
+        return false;
       auto name = text::lower_case(e.text);
       std::ranges::replace(name, '\\', '/');
-      return e.pcr == pcr && e.type == kind && name.find(part) != std::string::npos;
+      return name.find(part) != std::string::npos;
     });
   };
   const auto programs = [&count](std::string_view part) {
@@ -43,7 +53,7 @@ boot_coverage coverage_of(std::span<const predicted_event> events) {
   // A third program follows shim and its boot loader, which may start it without a name.
   out.kernel = has_files || is_unified || programs("linu") != 0 || programs("") >= 3;
   out.arguments = is_unified || count(commands_pcr, type::ipl) != 0 ||
-                  count(outside_arguments_pcr, type::ipl) != 0 ||
+                  count(stub_arguments_pcr, type::ipl) != 0 ||
                   count(files_pcr, type::event_tag, "loadoptions") != 0;
   out.initrd = has_files || is_unified || count(files_pcr, type::event_tag, "initrd") != 0;
   return out;

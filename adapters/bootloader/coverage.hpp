@@ -18,6 +18,9 @@ struct boot_coverage {
   [[nodiscard]] std::string missing() const;
 };
 
+/// Returns whether coverage_of() reads the events of this PCR.
+bool shows_software(std::uint32_t pcr);
+
 /// Returns what the measurements of a trusted machine cover. It reads their PCRs, types and texts.
 boot_coverage coverage_of(std::span<const predicted_event> events);
 

@@ -10,11 +10,15 @@
 #include "cli/earlier/dated_login.hpp"
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
+#include "cli/setup/local_server.hpp"
 #include "cli/warn.hpp"
+#include "messages/clock.hpp"
 #include "messages/protocol/backup_night.hpp"
 #include "messages/protocol/client_certificate.hpp"
 #include "runtime/program/child_process.hpp"
 #include "runtime/program/demo_machine.hpp"
+
+#include <unistd.h>
 
 namespace custos::cli {
 
@@ -85,13 +89,35 @@ result<void> save_daily_files(const global_options& options, const std::vector<s
   return failure;
 }
 
-/// Sends the outcome to the coordinator, and warns if that fails.
+/// Leaves the outcome for this server's node to report, or removes an earlier one.
+result<void> leave_night_with_node(std::optional<protocol::backup_night> outcome) {
+  const auto file = node_data_folder / protocol::unreported_night_file;
+  if (outcome) {
+    outcome->at = runtime::system_clock_source()();
+    return files::replace_file(file, as_bytes(boost::json::serialize(protocol::encode(*outcome))),
+                               0644);
+  }
+  if (std::error_code failed; std::filesystem::remove(file, failed), failed)
+    return field_error(errc::storage_failure, file, failed.message());
+  return {};
+}
+
+protocol::backup_night failed_night(const error& why, bool is_stored) {
+  return {"", 0, is_stored,
+          text::printable((why.field.empty() ? "" : why.field + ": ") + why.message,
+                          protocol::night_problem_bytes_max)};
+}
+
+/// Sends the outcome to the coordinator, or else leaves it with the node. Warns if both fail.
 void report_night(const global_options& options, const protocol::backup_night& outcome) {
   session coordinator(options);
   const auto sent =
       coordinator.ask("POST", local_backups_path + "/outcomes", protocol::encode(outcome));
-  if (!sent && sent.failure().code != errc::not_found) // An earlier release has no such route.
-    warn("`custos status` will not show how this backup has ended: " + sent.failure().message);
+  // An earlier release has no such route.
+  const bool is_settled = sent || sent.failure().code == errc::not_found;
+  if (const auto left = leave_night_with_node(is_settled ? std::nullopt : std::optional(outcome));
+      !left)
+    warn("`custos status` will not show how this backup has ended: " + left.failure().message);
 }
 
 /// Makes the night's backup and runs the hook. It sets `is_stored` as soon as that is true.
@@ -126,21 +152,30 @@ result<boost::json::value> work_through_night(session& s, const daily_arguments&
   return boost::json::value({{"cluster", cluster}, {"coordinator", coordinator}});
 }
 
+/// Returns the error of a night that has not reached its coordinator, after leaving it with the
+/// node.
+error fail_before_night(error why) {
+  // Where no node runs, or without the rights of root, the error itself is all that can be shown.
+  if (::access(node_data_folder.c_str(), W_OK) == 0)
+    if (const auto left = leave_night_with_node(failed_night(why, false)); !left)
+      warn("`custos status` will not show that this backup has failed: " + left.failure().message);
+  return why;
+}
+
 result<boost::json::value> make_daily_backup(session& s, const daily_arguments& a) {
-  CUSTOS_TRY(const auto options, as_local_coordinator(s, a.passphrase_file));
-  session local(options);
-  CUSTOS_TRY(const auto plan, keep_trying(s, [&] { return local.ask("GET", local_backups_path); }));
-  if (text_in(plan, "recipient").value_or("").empty())
+  const auto options = as_local_coordinator(s, a.passphrase_file);
+  if (!options)
+    return fail_before_night(options.failure());
+  session local(*options);
+  const auto plan = keep_trying(s, [&] { return local.ask("GET", local_backups_path); });
+  if (!plan)
+    return fail_before_night(plan.failure());
+  if (text_in(*plan, "recipient").value_or("").empty())
     return boost::json::value("Daily backups are off. Turn them on with `custos backup enable`.");
   bool is_stored = false;
-  auto done = work_through_night(s, a, options, plan, is_stored);
-  protocol::backup_night outcome{"", 0, is_stored, ""};
-  if (!done) {
-    const auto& why = done.failure();
-    outcome.problem = text::printable((why.field.empty() ? "" : why.field + ": ") + why.message,
-                                      protocol::night_problem_bytes_max);
-  }
-  report_night(options, outcome);
+  auto done = work_through_night(s, a, *options, *plan, is_stored);
+  report_night(*options, done ? protocol::backup_night{"", 0, is_stored, ""}
+                              : failed_night(done.failure(), is_stored));
   return done;
 }
 

@@ -87,6 +87,8 @@ std::string describe_grants(const approval_step& step) {
   if (!question.unchecked_withdrawals.empty())
     out += labelled_line("caution:   ", "without a log, it passes even with the withdrawn " +
                                             text::joined(question.unchecked_withdrawals));
+  if (question.covers)
+    out += labelled_line("caution:   ", "the approval " + protocol::gap_in_words(*question.covers));
   if (question.rejected)
     out += labelled_line("rejected:  ", attestation::rejection_in_words(*question.rejected));
   else if (question.other_rejected)

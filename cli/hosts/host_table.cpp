@@ -43,6 +43,10 @@ std::string why_cell(const coordinator::host_state& host, const terminal& to) {
         .append("runs with its own ")
         .append(attestation::phrase_of(*host.running->arguments))
         .append(host.running->claims_arguments ? " (claimed)" : "");
+  if (host.running && host.running->image_covers)
+    why.append(why.empty() ? "" : "; ")
+        .append(host.running->is_own ? "its approval " : "its image ")
+        .append(protocol::gap_in_words(*host.running->image_covers));
   return text::printable(why);
 }
 

@@ -8,7 +8,6 @@
 #include "actors/attestation/ima/ima_check.hpp"
 #include "actors/attestation/tools/image_build.hpp"
 #include "actors/attestation/tools/image_predict.hpp"
-#include "adapters/bootloader/coverage.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -23,6 +22,7 @@
 #include "messages/configuration/config_codec.hpp"
 #include "messages/configuration/editable.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
+#include "messages/protocol/image_coverage.hpp"
 #include "messages/version.hpp"
 #include "runtime/program/identity.hpp"
 #include "runtime/program/program.hpp"
@@ -110,22 +110,11 @@ void tell(session& s, const attestation::varying_pcr& v) {
 
 /// Warns if the image would accept any kernel, arguments or initrd.
 void explain_coverage(const base_image& image) {
-  std::vector<predicted_event> events;
-  bool has_values = false;
-  for (const auto& policy : image.pcrs) {
-    has_values = has_values || (policy.form == pcr_form::exact && policy.pcr >= 8);
-    if (policy.form != pcr_form::ignored)
-      for (const auto& e : policy.events)
-        events.push_back({policy.pcr, e.type, {}, e.hint});
-  }
-  const auto covered = bootloader::coverage_of(events);
-  if (covered.is_complete())
-    return;
-  if (has_values && !covered.is_uefi)
-    warn("the image checks PCRs by value, so it is unknown whether it covers " + covered.missing());
-  else
-    warn("the image does not check " + covered.missing() +
-         ", so a host gets keys with any. `custos-host inspect` shows what the host measures");
+  const auto covered = protocol::coverage_of_image(image);
+  if (!covered.is_complete())
+    warn("the image " + protocol::gap_in_words(covered) +
+         (covered.has("no") ? ", so a host gets keys with any" : "") +
+         ". `custos-host inspect` shows what the host measures");
 }
 
 void explain_rule(session& s, const attestation::built_image& built) {

@@ -19,9 +19,6 @@ namespace custos::cli {
 
 namespace bj = boost::json;
 
-namespace {
-
-/// Ids of the keys of a native provider as the cluster has them now.
 result<std::vector<std::string>> current_keys(session& s, const std::string& name) {
   CUSTOS_TRY(const auto info, s.ask("GET", below(contract_providers(s), "/" + segment(name))));
   const auto* const ours = member_of(info, "custos");
@@ -35,6 +32,8 @@ result<std::vector<std::string>> current_keys(session& s, const std::string& nam
       out.push_back(*std::move(id));
   return out;
 }
+
+namespace {
 
 /// Ids of the keys that the backup holds: each was opened with what is in the backup alone, and is
 /// the key that its id says.

@@ -36,6 +36,10 @@ result<boost::json::value> set_provider_password(session& s, const std::string& 
 result<boost::json::value> set_client_certificate(session& s, const std::string& provider,
                                                   const std::string& pem, std::string& private_key);
 
+/// Returns the ids of a native provider's primary keys. Fails with errc::invalid_argument if the
+/// provider's keys are on key servers.
+result<std::vector<std::string>> current_keys(session& s, const std::string& name);
+
 /// rotate, retire, confirm-backup.
 void add_primary_key_commands(command_set& commands, CLI::App* group);
 /// client-certificate, csr, trust-server, password.

@@ -107,7 +107,9 @@ std::string retirement_advice(const retire_arguments& a, const std::string& key,
     out.append(key.empty() ? "ID" : text::printable(text::shell_word(key)));
     return out.append(" --days ").append(std::to_string(a.days)).append("\n");
   }
-  out += " cannot be retired yet:\n";
+  out += judged.is_needed
+             ? " cannot be retired yet:\n"
+             : " cannot be retired yet, because it is unknown whether hosts need it:\n";
   for (const auto& reason : judged.reasons)
     out.append("  ").append(text::printable(reason)).append("\n");
   if (judged.has_embedded_keys)
@@ -124,9 +126,35 @@ std::string retirement_advice(const retire_arguments& a, const std::string& key,
   return out;
 }
 
+/// Returns the keys to judge for --key. Fails if it names no key, because nobody needs such a key.
+result<std::vector<std::string>> named_keys(session& s, const retire_arguments& a,
+                                            const std::vector<keyprovider::node_uses>& nodes) {
+  if (auto meant = keyprovider::keys_meant_by(nodes, a.key); !meant.empty())
+    return meant;
+  std::vector<std::string> out{a.key};
+  if (a.nodes.empty()) {
+    const auto native = current_keys(s, a.provider);
+    if (native && std::ranges::count(*native, a.key) != 0)
+      return out;
+    if (native)
+      return field_error(errc::not_found, "--key",
+                         a.provider + " has no primary key " + a.key +
+                             ". Copy the whole id from `custos provider show " +
+                             text::shell_operand(a.provider) + "`");
+    if (native.failure().code != errc::invalid_argument)
+      return native.failure();
+  }
+  // A key server's key may never have been used, but its id may as well be mistyped.
+  const auto older = keyprovider::older_keys(nodes);
+  if (!older.empty())
+    s.warn("no node has seen the key " + a.key + ", so all older keys are checked too");
+  out.insert(out.end(), older.begin(), older.end());
+  return out;
+}
+
 result<void> check_retirement(session& s, const retire_arguments& a) {
   CUSTOS_TRY(const auto nodes, uses_of(s, a));
-  auto keys = a.key.empty() ? keyprovider::older_keys(nodes) : std::vector<std::string>{a.key};
+  CUSTOS_TRY(auto keys, a.key.empty() ? keyprovider::older_keys(nodes) : named_keys(s, a, nodes));
   if (keys.empty())
     keys.emplace_back(); // nobody needed one: is that known for long enough?
   const auto now = runtime::system_clock_source()();
@@ -141,8 +169,10 @@ result<void> check_retirement(session& s, const retire_arguments& a) {
       continue;
     }
     auto row = shown(key, judged);
-    if (s.options().output == "json") // Scripts may count the columns of the table.
+    if (s.options().output == "json") { // Scripts may count the columns of the table.
       row["registered"] = judged.registered;
+      row["answer"] = judged.may ? "yes" : judged.is_needed ? "no" : "unknown";
+    }
     list.emplace_back(std::move(row));
   }
   if (!list.empty())

@@ -45,6 +45,10 @@ std::string admission_in_words(const why_arguments& a, const bj::object& answer)
            "or the provider's phase." + see_keys;
   if (json::value_of(answer, "has_usable_primary_key") == false)
     return passes + "gets no new keys, because no primary key is set and backed up." + see_provider;
+  if (const auto why = json::text_of(answer, "no_new_keys"); !why.empty())
+    return passes + "gets no new keys unless it names another owner: " + text::printable(why) + ".";
+  if (json::is_true(answer, "only_for_machines"))
+    return passes + "gets only the keys of the virtual machines that they name.";
   const auto health = json::text_of(answer, "provider_health");
   if (health == "error")
     return passes + "the provider fails." + see_provider;

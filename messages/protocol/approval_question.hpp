@@ -32,10 +32,11 @@ struct node_question {
   std::string problem = {};                         ///< Why an approval would fail.
   /// The kinds of parts that the image has withdrawn, and that only the missing log could show.
   std::vector<std::string> unchecked_withdrawals = {};
+  std::optional<image_coverage> covers = {}; ///< It is set if the boot has less than its image.
 };
 BOOST_DESCRIBE_STRUCT(node_question, (),
                       (accepted, approved, boot, next_boot, refusal, facts, rejected,
-                       other_rejected, problem, unchecked_withdrawals))
+                       other_rejected, problem, unchecked_withdrawals, covers))
 inline bool keeps_empty(const node_question&, const void*) {
   return false;
 }
@@ -65,6 +66,7 @@ struct approval_question {
   std::string later_image = {};         ///< Likewise.
   bool is_last_boot_lost = false; ///< The nodes may have lost the record of a later accepted boot.
   std::vector<std::string> unchecked_withdrawals = {}; ///< As in node_question.
+  std::optional<image_coverage> covers = {};           ///< Likewise.
 
   /// Returns whether the host may have had another image since its last known accepted boot.
   [[nodiscard]] bool is_last_image_uncertain() const {
@@ -80,7 +82,7 @@ BOOST_DESCRIBE_STRUCT(approval_question, (),
                       (host, image, image_name, boot, next_boot, change, change_facts, last_image,
                        last_accepted, unsure_nodes, gains, rejected, other_rejected, problem,
                        needs_administrator, is_last_withdrawn, later_image, is_last_boot_lost,
-                       unchecked_withdrawals))
+                       unchecked_withdrawals, covers))
 inline bool keeps_empty(const approval_question&, const void*) {
   return false;
 }

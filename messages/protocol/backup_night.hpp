@@ -8,6 +8,8 @@ namespace custos::protocol {
 /// With this parameter, a backup does not count until its receipt arrives.
 inline constexpr const char* sends_receipt_parameter = "sends-receipt";
 inline constexpr const char* cluster_receipts_path = "/cluster/v1/backup/receipts";
+/// A backup_night in the node's data folder, which no coordinator has received.
+inline constexpr const char* unreported_night_file = "unreported-night";
 inline constexpr std::size_t night_problem_bytes_max = 400;
 
 /// The outcome of `custos backup daily` on one server.

@@ -1,6 +1,7 @@
 #pragma once
 // A node's view of its cluster. messages/cluster.hpp explains the members.
 
+#include "messages/protocol/backup_night.hpp"
 #include "messages/protocol/document.hpp"
 
 namespace custos::protocol {
@@ -49,12 +50,16 @@ struct cluster_report {
       data_keys; ///< The ids of the node's data keys. Earlier releases send none.
   std::int64_t last_stored_backup = 0; ///< The Unix time of the newest backup with a receipt.
   std::int64_t time = 0;               ///< The node's clock. Earlier releases send none.
+  std::optional<backup_night> unreported_night; ///< The last daily backup on the node's server.
+  /// The native providers with a primary key in use that the node's newest backup lacks, if any.
+  std::optional<std::vector<std::string>> not_in_backup;
 };
 BOOST_DESCRIBE_STRUCT(cluster_report, (),
                       (cluster_id, cluster_name, node, id, role, leader, term, committed_index,
                        applied_index, revision, fingerprint, state_hash, version, common_version,
                        problem, log, log_moves, log_problem, members, serving_problem,
-                       disk_free_percent, last_backup, data_keys, last_stored_backup, time))
+                       disk_free_percent, last_backup, data_keys, last_stored_backup, time,
+                       unreported_night, not_in_backup))
 inline bool keeps_empty(const cluster_report& report, const void* member) {
   return member != &report.serving_problem && member != &report.last_backup &&
          member != &report.data_keys && member != &report.last_stored_backup &&

@@ -7,6 +7,7 @@
 #include "messages/protocol/attestation/boot_facts.hpp"
 #include "messages/protocol/cause_document.hpp"
 #include "messages/protocol/document.hpp"
+#include "messages/protocol/image_coverage.hpp"
 
 namespace custos {
 
@@ -66,9 +67,12 @@ struct boot_summary {
   std::optional<bool> matches = {}; ///< As in filter_answer, if the list has a filter.
   bool rests_on_claim = false;
   bool claims_arguments = false; ///< The TPM does not prove the command line of `arguments`.
+  /// What the host's image covers. It is null if that is everything.
+  std::shared_ptr<const image_coverage> image_covers = {};
 };
 BOOST_DESCRIBE_STRUCT(boot_summary, (),
-                      (facts, is_own, arguments, matches, rests_on_claim, claims_arguments))
+                      (facts, is_own, arguments, matches, rests_on_claim, claims_arguments,
+                       image_covers))
 inline bool keeps_empty(const boot_summary&, const void*) {
   return false;
 }

@@ -4,6 +4,7 @@
 #include "messages/host.hpp"
 #include "messages/protocol/cause_document.hpp"
 #include "messages/protocol/document.hpp"
+#include "messages/protocol/held_key.hpp"
 
 namespace custos {
 
@@ -77,13 +78,14 @@ struct host_report {
   std::optional<stated_cause> cause = {};
   std::optional<std::string> model = {}; ///< The maker and product, as the firmware names them.
   std::optional<std::vector<reported_volume>> volumes = {};
-  std::optional<std::string> tpm_fingerprint = {}; ///< As from short_fingerprint().
+  std::optional<std::string> tpm_fingerprint = {};     ///< As from short_fingerprint().
+  std::optional<std::vector<held_key>> held_keys = {}; ///< At most reported_volumes_max.
 };
 BOOST_DESCRIBE_STRUCT(host_report, (),
                       (host, state, image, token_expires, last_attested, next_attempt,
                        services_revision, services_fingerprint, error, check, retryable, ak_name,
                        notice, pcr, event, boot, boot_check, rewrap, rekey, cause, model, volumes,
-                       tpm_fingerprint))
+                       tpm_fingerprint, held_keys))
 
 /// Returns the report of a status, without `boot_check`, `rewrap` and `rekey`.
 host_report report_of(const host_status& s);

@@ -5,29 +5,32 @@
 #include "messages/protocol/coordinator_list.hpp"
 #include "messages/protocol/document.hpp"
 #include "messages/protocol/finding.hpp"
+#include "messages/protocol/held_key.hpp"
 #include "messages/protocol/impact/impact.hpp"
 
 namespace custos::protocol {
-
-/// The detail of a native provider whose newest primary key is in no confirmed backup.
-inline constexpr std::string_view rotation_waits_detail = "the rotation waits for a backup";
 
 struct node_overview {
   std::string node;
   bool answers = false;
   std::string problem;
   std::optional<std::int64_t> disk_free_percent = {};
-  std::optional<std::int64_t> clock_ahead_s = {}; ///< Compared with the machine that has asked.
-  std::optional<bool> has_other_history = {};     ///< Its cluster id differs from the others'.
+  std::optional<std::int64_t> clock_ahead_s = {};    ///< Compared with the machine that has asked.
+  std::optional<bool> has_other_history = {};        ///< Its cluster id differs from the others'.
+  std::optional<backup_night> unreported_night = {}; ///< As in cluster_report.
 };
 BOOST_DESCRIBE_STRUCT(node_overview, (),
-                      (node, answers, problem, disk_free_percent, clock_ahead_s, has_other_history))
+                      (node, answers, problem, disk_free_percent, clock_ahead_s, has_other_history,
+                       unreported_night))
 
 struct provider_overview {
   std::string provider, health, detail;
   std::optional<boost::json::object> owners = {}; ///< As in the provider's configuration.
+  std::optional<bool> awaits_backup = {}; ///< Its newest primary key is in no confirmed backup.
+  std::optional<std::vector<std::string>> primary_keys = {}; ///< Only a native provider has them.
 };
-BOOST_DESCRIBE_STRUCT(provider_overview, (), (provider, health, detail, owners))
+BOOST_DESCRIBE_STRUCT(provider_overview, (),
+                      (provider, health, detail, owners, awaits_backup, primary_keys))
 
 /// A trust authority cluster. Its providers and enrolment are missing without the privilege.
 struct authority_overview {
@@ -45,11 +48,13 @@ struct authority_overview {
   std::optional<std::vector<key_refusals>> refused_keys;
   std::optional<bool> is_rekeying;
   std::optional<std::string> rekey_unknown; ///< The reason, if no node has reported on the rekey.
+  std::optional<std::vector<std::string>> not_in_backup; ///< As in cluster_report.
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
                       (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
                        strict_changes, key_providers_unknown, locked_out, locked_out_unknown,
-                       unmatched, last_stored_backup, refused_keys, is_rekeying, rekey_unknown))
+                       unmatched, last_stored_backup, refused_keys, is_rekeying, rekey_unknown,
+                       not_in_backup))
 
 /// In `examples`, the results of boot checks have this prefix, and states have none.
 inline constexpr std::string_view boot_examples_prefix = "boot-";
@@ -61,9 +66,10 @@ struct trusted_overview {
   std::optional<boost::json::object> comes_back;     ///< Counts the results of their boot checks.
   std::optional<std::int64_t> unapproved_boots = {}; ///< Counts announced boots without approval.
   std::optional<boost::json::object> examples = {};  ///< Lists the first hosts of each count.
+  std::optional<std::vector<key_holders>> held_keys = {}; ///< Only attested hosts count.
 };
 BOOST_DESCRIBE_STRUCT(trusted_overview, (),
-                      (cluster, hosts, comes_back, unapproved_boots, examples))
+                      (cluster, hosts, comes_back, unapproved_boots, examples, held_keys))
 
 struct daily_backups_overview {
   bool are_on = false;

@@ -17,6 +17,7 @@ namespace {
 
 constexpr const char* boot_check_key = "next-boot/check";
 constexpr const char* boot_announcement_key = "next-boot/announcement";
+constexpr const char* without_root_member = "without_root";
 constexpr const char* root_volumes_key = "volumes/root";
 constexpr const char* data_volumes_key = "volumes/data";
 
@@ -60,6 +61,8 @@ result<void> boot_records::set_check(json::object& report) {
     CUSTOS_TRY(const auto waits, report.optional_boolean("awaits_approval"));
     CUSTOS_TRY(const auto boot, report.optional_string("accepted_boot", boot_problem_bytes_max));
     value = protocol::encode(reported_check{answer, stale, problem, now_(), waits, boot});
+    if (report.has(without_root_member))
+      value[without_root_member] = true;
   }
   keep(boot_check_key, check_, std::move(value));
   return {};
@@ -68,12 +71,14 @@ result<void> boot_records::set_check(json::object& report) {
 bj::object boot_records::check() const {
   const std::lock_guard guard(mutex_);
   auto out = check_;
+  out.erase(without_root_member);
   const auto last = protocol::decode<reported_check>(out);
   if (last.comes_back == "yes" && std::abs(now_() - last.checked) > boot_check_age_s_max) {
     out[name_of<&reported_check::comes_back>] = "unknown";
     out[name_of<&reported_check::problem>] =
-        "the last check is more than three hours old. Run `custos-host check-boot`, "
-        "and see that custos-refresh-root.timer is active";
+        std::string("the last check is more than three hours old. Run `custos-host check-boot`, "
+                    "and see that custos-refresh-") +
+        (has_checked_root() ? "root" : "volumes") + ".timer is active";
   }
   return out;
 }
@@ -86,6 +91,18 @@ result<void> boot_records::set_volumes(json::object& report) {
     value["rekey"] = *rekey;
     CUSTOS_TRY(value["has_old_keys"], report.boolean("has_old_keys"));
   }
+  if (report.has("held_keys")) {
+    CUSTOS_TRY(const auto items, report.array("held_keys", protocol::reported_volumes_max));
+    bj::array held;
+    for (const auto& item : items) {
+      CUSTOS_TRY(auto one, item.as_object());
+      protocol::held_key key;
+      CUSTOS_TRY(key.provider, one.string("provider", boot_problem_bytes_max));
+      CUSTOS_TRY(key.primary_key, one.string("primary_key", boot_problem_bytes_max));
+      held.emplace_back(protocol::encode(key));
+    }
+    value["held_keys"] = std::move(held);
+  }
   if (kind == "root")
     keep(root_volumes_key, root_volumes_, std::move(value));
   else
@@ -93,9 +110,22 @@ result<void> boot_records::set_volumes(json::object& report) {
   return {};
 }
 
+std::set<protocol::held_key> boot_records::keys_of_volumes() const {
+  const std::lock_guard guard(mutex_);
+  std::set<protocol::held_key> out;
+  for (const auto* const record : {&root_volumes_, &data_volumes_})
+    for (const auto& one : json::array_of(*record, "held_keys"))
+      out.insert(protocol::decode<protocol::held_key>(json::object_in(one)));
+  return out;
+}
+
+bool boot_records::has_checked_root() const {
+  return !check_.empty() && !check_.contains(without_root_member);
+}
+
 bool boot_records::has_bound_root() const {
   const std::lock_guard guard(mutex_);
-  return !root_volumes_.empty() || !check_.empty();
+  return !root_volumes_.empty() || has_checked_root();
 }
 
 protocol::reported_rekey boot_records::volumes_after(std::int64_t rekey) const {
@@ -104,7 +134,7 @@ protocol::reported_rekey boot_records::volumes_after(std::int64_t rekey) const {
     return json::number_of(record, "rekey") < rekey;
   };
   // An earlier release has reported only the check of its root volumes.
-  const bool has_root = !root_volumes_.empty() || !check_.empty();
+  const bool has_root = !root_volumes_.empty() || has_checked_root();
   return {.number = rekey,
           .unchecked_volumes = (has_root && is_outdated(root_volumes_)) ||
                                (!data_volumes_.empty() && is_outdated(data_volumes_)),

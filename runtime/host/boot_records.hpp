@@ -8,11 +8,13 @@
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/clock.hpp"
 #include "messages/next_boot.hpp"
+#include "messages/protocol/held_key.hpp"
 #include "messages/protocol/host_report.hpp"
 
 #include <boost/json/object.hpp>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 
 namespace custos::runtime {
@@ -35,6 +37,8 @@ public:
   /// Keeps {"kind", "rekey", "has_old_keys"}, the state of the root or data volumes as of that
   /// rekey. Without "rekey", there are no such volumes. Fails if a member is invalid.
   result<void> set_volumes(json::object& report);
+  /// Returns the primary keys that the volumes needed at their last report.
+  [[nodiscard]] std::set<protocol::held_key> keys_of_volumes() const;
   /// Returns the state of the volumes with regard to this rekey.
   [[nodiscard]] protocol::reported_rekey volumes_after(std::int64_t rekey) const;
 
@@ -46,6 +50,8 @@ public:
   [[nodiscard]] bool has_bound_root() const;
 
 private:
+  /// Returns whether the last check was of a root volume. The caller holds the lock.
+  [[nodiscard]] bool has_checked_root() const;
   [[nodiscard]] boost::json::object load(const char* key) const;
   /// If the store fails, that is logged, and the record lasts until the agent stops.
   void keep(const char* key, boost::json::object& record, boost::json::object value);

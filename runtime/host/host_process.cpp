@@ -4,6 +4,7 @@
 #include "actors/gateway/serving/router.hpp"
 #include "actors/host/agent/agent_actor.hpp"
 #include "actors/host/agent/enrolment.hpp"
+#include "actors/host/client/settings_digest.hpp"
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "actors/host/keys/host_keys_actor.hpp"
 #include "actors/host/keys/kept_key.hpp"
@@ -319,6 +320,8 @@ result<void> host_process::open() {
     log_warning("host.key_names", {{"detail", marked.failure().message}});
   own.usual_places = {own_keys_folder(), own_keys_folder() + "/*/*.ckek",
                       options.credentials + "/*/*.ckek"};
+  auto key_places = own.rewrap;
+  key_places.insert(key_places.end(), own.usual_places.begin(), own.usual_places.end());
   own.credentials = options.credentials;
   own.not_reported = [](const error& e) {
     log_info("host.keys_not_reported", {{"detail", e.message}});
@@ -334,13 +337,15 @@ result<void> host_process::open() {
   keys = host::spawn_host_keys(system, std::move(own));
   consumers = std::make_unique<local_api>(*calls, agent, keys, kept_keys, clock);
   consumers->rehearse_with(tpm);
-  consumers->on_standing([this] {
+  consumers->on_standing([this, settings = host::digest_of_settings()] {
     const std::lock_guard guard(status_mutex);
     return boost::json::object{{"refused", is_refused},
+                               {"settings", settings},
                                {"knows_unmarked_initrd", last.knows_unmarked_initrd}};
   });
   consumers->on_identity([this] { return identity(); });
   consumers->keep_boots_in(boots);
+  consumers->find_keys_in(std::move(key_places));
   tpm_routes = std::make_unique<host_tpm_routes>(*calls, tpm, options.event_log);
   return {};
 }

@@ -46,8 +46,7 @@ public:
 
   void print() const {
     constexpr int label_chars = 13;
-    std::cout << (can_attest_ ? "This machine can use Custos.\n"
-                              : "This machine cannot use Custos yet.\n");
+    std::cout << (can_attest_ ? answer_ : "This machine cannot use Custos yet.") << "\n";
     for (const auto& [label, finding] : lines_)
       std::cout << std::left << std::setw(label_chars) << label << text::printable(finding) << "\n";
   }
@@ -182,6 +181,7 @@ private:
         !values_.empty() && std::ranges::all_of(std::array{8U, 9U, 11U}, [this](auto pcr) {
           return values_[pcr] == bytes(values_[pcr].size());
         });
+    answer_ = "This machine can attest, but it is unknown whether that covers its kernel.";
     add("Measured", are_unused ? "NOT the kernel's arguments or the initrd, so any would get keys. "
                                  "Whether the kernel is measured is unknown; with BIOS it is not"
                                : "unknown without a boot log");
@@ -203,9 +203,12 @@ private:
       add("Measured", "NOT " + covered.missing() +
                           ", so any would get keys. Use GRUB with its module tpm, or a unified "
                           "kernel image");
+    if (!covered.is_complete())
+      answer_ = "This machine can attest, but that does not cover " + covered.missing() + ".";
   }
 
   bool can_attest_ = true;
+  std::string answer_ = "This machine can use Custos."; ///< It applies if the machine can attest.
   std::map<std::uint32_t, bytes> values_;
   std::vector<std::pair<std::string, std::string>> lines_;
   bj::object bundle_{{"format", 1}};

@@ -67,6 +67,13 @@ void local_api::status(bool attest_first, std::function<void(result<bj::object>)
     report.model = machine_model();
     if (auto volumes = open_volumes(); !volumes.empty())
       report.volumes = std::move(volumes);
+    auto held = held_ ? held_->read(std::time(nullptr)) : std::set<protocol::held_key>();
+    if (boots_)
+      held.merge(boots_->keys_of_volumes());
+    if (!held.empty()) {
+      report.held_keys.emplace(held.begin(), held.end());
+      report.held_keys->resize(std::min(held.size(), protocol::reported_volumes_max));
+    }
     auto document = protocol::encode(report);
     if (auto check = boots_ ? boots_->check() : bj::object(); !check.empty())
       document[protocol::name_of<&protocol::host_report::boot_check>] = std::move(check);
@@ -241,13 +248,36 @@ void local_api::announce(json::object o, const local_responder& respond) {
       });
 }
 
-result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_responder& respond) {
+namespace {
+
+struct asked_item {
+  std::string provider_path; ///< The provider's path at a node.
+  rewrap_item item;
+};
+
+/// Reads the members of "rewrap-key" and "give-up-key". Fails if one is invalid or unknown.
+result<asked_item> read_asked_item(json::object& o) {
   CUSTOS_TRY(const auto provider, o.string("provider", provider_bytes_max));
-  if (!is_object_name(provider)) // it becomes part of a path
+  if (!is_object_name(provider)) // It becomes part of a path.
     return field_error(errc::invalid_argument, "/provider",
                        "expected the name of a trusted key provider");
   CUSTOS_TRY(auto item, gateway::read_rewrap_item(o));
   CUSTOS_CHECK(o.finish());
+  return asked_item{"/keys/v1/providers/" + provider, std::move(item)};
+}
+
+/// Returns the failure of one key, with a check if the caller should not try again.
+error lasting_if_dead(error why) {
+  if (why.check.empty() && host::is_dead_key(why))
+    why.check = "key-unusable";
+  return why;
+}
+
+} // namespace
+
+result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_responder& respond) {
+  CUSTOS_TRY(auto asked, read_asked_item(o));
+  auto& item = asked.item;
   if (!is_owner(uid))
     item.label.clear();
   if (!item.events.empty() && !is_owner(uid))
@@ -258,13 +288,8 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
     if (all.keys.size() != 1)
       return make_error(errc::malformed, "the node answered with another number of keys");
     const auto& key = all.keys.front();
-    if (key.failure && key.ciphertext.empty()) {
-      auto why = *key.failure;
-      if (why.check.empty() &&
-          host::is_dead_key(why)) // This makes it a lasting refusal for the caller.
-        why.check = "key-unusable";
-      return why;
-    }
+    if (key.failure && key.ciphertext.empty())
+      return lasting_if_dead(*key.failure);
     bj::object out{{"ciphertext", crypto::base64url(key.ciphertext)},
                    {"days_without_node", all.days_without_node}};
     if (key.failure)
@@ -272,24 +297,20 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
     host::add_clock(out, clock->read());
     return out;
   };
-  calls_.ask<key_service_answer>(
-      agent_, agent_budget,
-      call_key_service{"POST", "/keys/v1/providers/" + provider + "/rewrap",
-                       gateway::encode_rewrap({std::move(item)})},
-      [respond, answer_of](result<key_service_answer> a) {
-        const auto answer = answer_of(std::move(a));
-        respond(answer ? line_of(*answer) : error_line(answer.failure()));
-      });
+  calls_.ask<key_service_answer>(agent_, agent_budget,
+                                 call_key_service{"POST", asked.provider_path + "/rewrap",
+                                                  gateway::encode_rewrap({std::move(item)})},
+                                 [respond, answer_of](result<key_service_answer> a) {
+                                   const auto answer = answer_of(std::move(a));
+                                   respond(answer ? line_of(*answer)
+                                                  : error_line(answer.failure()));
+                                 });
   return {};
 }
 
 result<void> local_api::give_up_key(json::object& o, const local_responder& respond) {
-  CUSTOS_TRY(const auto provider, o.string("provider", provider_bytes_max));
-  if (!is_object_name(provider)) // It becomes part of a path.
-    return field_error(errc::invalid_argument, "/provider",
-                       "expected the name of a trusted key provider");
-  CUSTOS_TRY(auto item, gateway::read_rewrap_item(o));
-  CUSTOS_CHECK(o.finish());
+  CUSTOS_TRY(auto asked, read_asked_item(o));
+  auto& item = asked.item;
   keyprovider::key_label label;
   label.is_given_up = true;
   item.label = keyprovider::encode_key_label(label);
@@ -298,16 +319,16 @@ result<void> local_api::give_up_key(json::object& o, const local_responder& resp
     CUSTOS_TRY(const auto all, gateway::decode_rewrapped(answer.body));
     if (all.keys.size() != 1)
       return make_error(errc::malformed, "the node answered with another number of keys");
-    return all.keys.front().failure ? *all.keys.front().failure : result<void>();
+    return all.keys.front().failure ? lasting_if_dead(*all.keys.front().failure) : result<void>();
   };
-  calls_.ask<key_service_answer>(
-      agent_, agent_budget,
-      call_key_service{"POST", "/keys/v1/providers/" + provider + "/report",
-                       gateway::encode_report({std::move(item)})},
-      [respond, outcome_of](result<key_service_answer> a) {
-        const auto outcome = outcome_of(std::move(a));
-        respond(outcome ? line_of(bj::object()) : error_line(outcome.failure()));
-      });
+  calls_.ask<key_service_answer>(agent_, agent_budget,
+                                 call_key_service{"POST", asked.provider_path + "/report",
+                                                  gateway::encode_report({std::move(item)})},
+                                 [respond, outcome_of](result<key_service_answer> a) {
+                                   const auto outcome = outcome_of(std::move(a));
+                                   respond(outcome ? line_of(bj::object())
+                                                   : error_line(outcome.failure()));
+                                 });
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include "actors/host/agent/attested_clock.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/interfaces.hpp"
+#include "runtime/host/held_keys.hpp"
 #include "runtime/host/local_socket.hpp"
 #include "runtime/server/bridge.hpp"
 
@@ -40,6 +41,8 @@ public:
   /// Sets the records for "report-boot" and "last-announcement", which only owners may ask for.
   /// Call it before the first answer().
   void keep_boots_in(std::shared_ptr<boot_records> records) { boots_ = std::move(records); }
+  /// Sets the places of the ciphertext files that the status covers, under the same conditions.
+  void find_keys_in(std::vector<std::string> places) { held_.emplace(std::move(places)); }
   /// Sets the TPM for "rehearse-boot", under the same conditions.
   void rehearse_with(managed_tpm_api tpm) { tpm_ = std::move(tpm); }
   /// Status of the agent with that of the rewrap, as managers get it, too.
@@ -71,6 +74,7 @@ private:
   identity_source identity_;
   std::function<boost::json::object()> standing_;
   std::shared_ptr<boot_records> boots_;
+  std::optional<held_file_keys> held_;
 };
 
 } // namespace custos::runtime

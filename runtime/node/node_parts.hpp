@@ -17,6 +17,7 @@
 #include "cluster/secrets/encryption_keys.hpp"
 #include "cluster/store/node_store.hpp"
 #include "runtime/node/audit_keeper.hpp"
+#include "runtime/node/backup_contents.hpp"
 #include "runtime/node/last_answers.hpp"
 #include "runtime/node/node_cluster.hpp"
 #include "runtime/node/node_process.hpp"
@@ -145,6 +146,7 @@ struct node_process final : server_threads {
   std::unique_ptr<gateway::key_holder> key_holder;
   std::unique_ptr<gateway::node_api> api;
   std::unique_ptr<last_backup> backed_up;
+  std::unique_ptr<backup_contents> in_backup;
   last_answers<provider_status_report> provider_reports; ///< by name
   last_answers<cluster_status> cluster_reports;          ///< one
   metrics measured;

@@ -68,6 +68,7 @@ result<void> node_process::open_state() {
   CUSTOS_TRY(first_identity, cluster::undated_identity(*store));
   CUSTOS_TRY(undated_since, cluster::undated_since(*store, now()));
   backed_up = std::make_unique<last_backup>(options.data_dir);
+  in_backup = std::make_unique<backup_contents>(options.data_dir);
   const auto audit_directory = std::filesystem::path(options.data_dir) / "audit";
   std::error_code unreadable; // Opening the log reports that.
   const bool has_run_before = std::filesystem::exists(audit_directory, unreadable);

@@ -103,11 +103,14 @@ async<std::string> node_process::make_backup(crypto::key recipient, bool with_re
   CUSTOS_CO_TRY(const auto passed_on, cluster::keys_to_pass_on(*store));
   auto file =
       backup::back_up_cluster(passed_on, *store->seals(), *held.state, {recipient}, now(), entries);
+  if (file)
+    in_backup->made(*held.state->snapshot());
   co_return file;
 }
 
 async<> node_process::count_backup(bool is_stored) {
   co_await resume_on(slow_work);
+  in_backup->count();
   if (is_stored)
     backed_up->stored(now());
   else
@@ -160,6 +163,8 @@ gateway::node_ports node_process::ports() {
     return etcd_certificate_ends(options.etcd, first_identity.name);
   };
   p.last_backup = [this] { return backed_up->at(); };
+  p.not_in_backup = [this] { return in_backup->lacking(*config->load()); };
+  p.unreported_night = [this] { return backed_up->unreported_night(); };
   p.last_stored_backup = [this] { return backed_up->stored_at(); };
   p.count_backup = std::bind_front(&node_process::count_backup, this);
   p.data_key_ids = [seals = store->seals()] {

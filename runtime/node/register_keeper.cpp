@@ -273,7 +273,10 @@ gateway::key_register_ports register_keeper::ports() {
   out.count = [this](std::string provider, gateway::callback<keyprovider::registered_keys> done) {
     serve(std::move(done), [this, provider = std::move(provider)](const auto& reply) {
       const auto found = table_.counts().find(provider);
-      reply(found == table_.counts().end() ? keyprovider::registered_keys() : found->second);
+      auto counted =
+          found == table_.counts().end() ? keyprovider::registered_keys() : found->second;
+      counted.is_full = !table_.warnings().empty();
+      reply(std::move(counted));
     });
   };
   out.forget = [this](std::string id, std::string host, answer done) {

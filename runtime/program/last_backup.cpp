@@ -24,8 +24,17 @@ void write_backup_time(const std::string& file, std::int64_t time) {
 } // namespace
 
 last_backup::last_backup(const std::string& data_dir)
-    : file_(data_dir + "/last-backup"), stored_file_(data_dir + "/last-stored-backup"),
+    : night_file_(data_dir + "/" + protocol::unreported_night_file),
+      file_(data_dir + "/last-backup"), stored_file_(data_dir + "/last-stored-backup"),
       at_(read_backup_time(file_)), stored_at_(read_backup_time(stored_file_)) {}
+
+std::optional<protocol::backup_night> last_backup::unreported_night() const {
+  const auto text = files::read_octet_file(night_file_, 8 * protocol::night_problem_bytes_max);
+  const auto document = text ? json::parsed_object(*text) : std::nullopt;
+  if (!document)
+    return std::nullopt;
+  return protocol::decode<protocol::backup_night>(*document);
+}
 
 void last_backup::made(std::int64_t now) {
   const std::lock_guard guard(writing_);

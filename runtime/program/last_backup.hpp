@@ -2,6 +2,8 @@
 // When a server last made a backup: kept beside its stores, in DATA_DIR/last-backup, so that it
 // knows after a restart. Thread-safe.
 
+#include "messages/protocol/backup_night.hpp"
+
 #include <atomic>
 #include <cstdint>
 #include <mutex>
@@ -23,7 +25,11 @@ public:
   /// Does what made() does, for a backup that was read back.
   void stored(std::int64_t now);
 
+  /// Reads the outcome that `custos backup daily` has left because no coordinator answered.
+  [[nodiscard]] std::optional<protocol::backup_night> unreported_night() const;
+
 private:
+  const std::string night_file_;
   const std::string file_;
   const std::string stored_file_;
   std::mutex writing_;

@@ -111,6 +111,19 @@ std::optional<host_standing> host_table::standing(std::string_view host) const {
                        r.failed_since, r.restart_count, found->second.left_initramfs};
 }
 
+std::optional<host_table::verdict_subject>
+host_table::last_verdict_on(std::string_view host) const {
+  const auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  const auto found = s.hosts.find(host);
+  if (found == s.hosts.end())
+    return std::nullopt;
+  const auto& r = found->second.record;
+  return verdict_subject{r.last.at, r.last.tpm.empty() && r.earlier_acceptance
+                                        ? r.earlier_acceptance->tpm
+                                        : r.last.tpm};
+}
+
 std::optional<ima_state> host_table::ima_of(std::string_view host) const {
   const auto& s = of(host);
   const std::lock_guard guard(s.mutex);

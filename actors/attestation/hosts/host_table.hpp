@@ -58,6 +58,12 @@ public:
   /// Like list(), this skips hosts that have no verdict yet.
   void visit(std::string_view after, const std::function<bool(const host_record&)>& see) const;
   [[nodiscard]] std::optional<host_standing> standing(std::string_view host) const;
+  struct verdict_subject {
+    std::int64_t at = 0;
+    bytes tpm; ///< As in host_verdict. After evidence that anyone could send, it is the former one.
+  };
+  /// Returns when and with which TPM the host was last judged, without copying its whole record.
+  [[nodiscard]] std::optional<verdict_subject> last_verdict_on(std::string_view host) const;
   [[nodiscard]] std::optional<ima_state> ima_of(std::string_view host) const;
   [[nodiscard]] std::size_t size() const;
   /// The newest accepted attestation of any host, unix seconds; 0: none.

@@ -1,6 +1,6 @@
 #pragma once
-// When the cluster may last have lost verdicts. Each node keeps its own, so they go with a node that
-// is removed, with a store that is deleted, and with the last second before a crash. Pure.
+// When the cluster may last have lost verdicts. Each node keeps its own, so they go with a node
+// that is removed, with a store that is deleted, and with the last second before a crash. Pure.
 
 #include <boost/describe/class.hpp>
 #include <cstdint>

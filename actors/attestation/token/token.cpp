@@ -164,6 +164,13 @@ void write_ours(json::writer& w, const std::string& out, const token_claims& c) 
   w.name("image").begin_object();
   w.name("name").string(c.image);
   w.name("version").string(c.image_version);
+  if (c.coverage) {
+    w.name("covers").begin_object();
+    w.name("kernel").string(c.coverage->kernel);
+    w.name("arguments").string(c.coverage->arguments);
+    w.name("initrd").string(c.coverage->initrd);
+    w.end_object();
+  }
   w.end_object();
   w.name("bank").string(c.bank);
   write_numbers(w, "pcrs_used", c.pcrs_used);

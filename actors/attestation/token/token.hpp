@@ -10,6 +10,7 @@
 #include "messages/config.hpp"
 #include "messages/error.hpp"
 #include "messages/host_verdict.hpp"
+#include "messages/protocol/image_coverage.hpp"
 
 #include <optional>
 #include <span>
@@ -67,6 +68,7 @@ struct token_claims {
   /// Reporting tokens and tokens of earlier releases have none.
   std::optional<token_basis> basis;
   facts_ptr boot; ///< Nothing decides by these, so they are not read back.
+  std::optional<protocol::image_coverage> coverage; ///< Likewise.
 };
 
 /// A private key ready to sign tokens.

@@ -465,12 +465,15 @@ result<attestation_granted> verifier_core::issue(const appraisal& found, const e
   claims.id = crypto::base64url(crypto::random_bytes(16));
   claims.image = found.image->name;
   claims.image_version = found.image->version;
+  claims.coverage = protocol::coverage_of_image(*found.image);
   claims.bank = found.image->bank;
   for (const auto& p : found.image->pcrs)
     (p.form == pcr_form::ignored ? claims.pcrs_ignored : claims.pcrs_used).push_back(p.pcr);
   claims.secure_boot = found.boot.secure_boot;
   claims.accepted_boot = found.boot.accepted_boot;
   claims.boot = found.boot.facts;
+  if (claims.boot && !claims.accepted_boot.empty())
+    claims.coverage = protocol::coverage_of_own_boot(*claims.coverage, *claims.boot);
   if (found.boot.ima) {
     claims.ima_entries = found.boot.ima->state.entries;
     claims.ima_ignored = found.image->ima->ignored;

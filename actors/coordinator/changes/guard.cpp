@@ -10,6 +10,7 @@
 #include "adapters/text/text.hpp"
 #include "messages/configuration/editable.hpp"
 #include "messages/protocol/cluster_report.hpp"
+#include "messages/protocol/image_coverage.hpp"
 #include "messages/protocol/impact/impact_text.hpp"
 
 namespace custos::coordinator {
@@ -133,6 +134,28 @@ async<> check_consent(const cluster_nodes& nodes, std::vector<std::string> effec
   co_return refusal;
 }
 
+/// Returns what an enforced image does not check, or an empty text if there is no such thing.
+std::string gap_of_image(const maybe_document& document) {
+  if (!document)
+    return "";
+  const auto image = cluster::decode_object<base_image>(*document);
+  const auto covered = protocol::coverage_of_image(image);
+  return !image.audit_only && covered.has("no") ? protocol::gap_in_words(covered) : "";
+}
+
+/// Fails on a strict site if an unconfirmed change lets hosts boot any kernel, arguments or initrd.
+async<> check_coverage(const cluster_nodes& nodes, const guarded_change& change) {
+  for (const auto& one : change.writes) {
+    const auto gap = one.kind == object_kind::base_image ? gap_of_image(document_in(one)) : "";
+    if (gap.empty() || gap == gap_of_image(change.before.at({one.kind, one.name})))
+      continue;
+    std::vector<std::string> effect(1, "The image " + one.name + " ");
+    effect.front().append(gap).append(", so a host would get keys with any");
+    CUSTOS_CO_CHECK(co_await check_consent(nodes, std::move(effect), false));
+  }
+  co_return result<void>();
+}
+
 async<protocol::change_remarks> judge_change(const cluster_nodes& nodes,
                                              const guarded_change& change) {
   auto writes = change.writes;
@@ -213,6 +236,9 @@ async<> run_guarded(const cluster_nodes& nodes, protocol::config_writes writes, 
   CUSTOS_CO_CHECK(co_await read_before(nodes, change));
   const bool is_undo = run && run->change().operation == "custos:Changes.undo";
   const bool is_judged = is_predictable && (is_undo || needs_prediction(change, run != nullptr));
+  if (run && run->change().consent != "no") {
+    CUSTOS_CO_CHECK(co_await check_coverage(nodes, change));
+  }
   protocol::change_remarks remarks;
   if (is_judged) {
     CUSTOS_CO_TRY(remarks, co_await judge_change(nodes, change));

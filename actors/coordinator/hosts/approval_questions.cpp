@@ -113,6 +113,7 @@ void add_node_part(approval_question& to, node_question part, const host_at_node
   to.boot = std::move(part.boot);
   to.next_boot = part.next_boot;
   to.problem = std::move(part.problem);
+  to.covers = std::move(part.covers);
   to.rejected = std::move(part.rejected);
   to.unchecked_withdrawals = std::move(part.unchecked_withdrawals);
   if (part.other_rejected && part.other_rejected->since >= to.last_accepted)

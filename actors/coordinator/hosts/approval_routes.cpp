@@ -154,6 +154,12 @@ async<bj::object> approve_at_node(const call& c, const bj::object& body) {
   CUSTOS_CO_TRY(const auto found, co_await examine_approval(c.nodes, c.at("host")));
   CUSTOS_CO_TRY(const auto node, found.node);
   CUSTOS_CO_TRY(const auto bodies, co_await approval_bodies(c, found, body));
+  if (const auto& covers = found.question.covers; covers && covers->has("no")) {
+    auto warning = "The approval for " + found.question.host;
+    warning.append(" ").append(protocol::gap_in_words(*covers));
+    warning.append(", so the host gets keys with any.");
+    CUSTOS_CO_CHECK(co_await require_consent(c.nodes, std::move(warning)));
+  }
   CUSTOS_CO_TRY(auto out, co_await decide_at_node(c, node, "/approve", bodies));
   const auto grants = protocol::encode(grants_of(found.question));
   out.insert(grants.begin(), grants.end());

@@ -114,6 +114,11 @@ host_directory::survey host_directory::survey_of(const std::string& cluster) con
   return surveys_[cluster];
 }
 
+std::shared_ptr<const bj::object> host_directory::last_statuses(const std::string& cluster) const {
+  refresh(cluster);
+  return survey_of(cluster).statuses;
+}
+
 void host_directory::refresh(const std::string& cluster) const {
   if (ports_.now() - survey_of(cluster).ended >= survey_life_s)
     start(ask_hosts(cluster));
@@ -151,8 +156,12 @@ std::vector<listed_host> host_directory::states_of(const std::string& cluster,
     if (host.is_disputed)
       disputed.push_back(m);
     host.cluster = cluster;
-    if (has_status)
-      host.boot_check = boot_report_of(statuses, host);
+    if (!has_status)
+      continue;
+    host.boot_check = boot_report_of(statuses, host);
+    if (auto held = protocol::member_in<&protocol::host_report::held_keys>(
+            json::object_of(told, name_of<&protocol::member_status::status>)))
+      host.held_keys = *std::move(held);
   }
   if (!disputed.empty())
     start(ask_to_attest(std::move(disputed)));

@@ -23,6 +23,9 @@ public:
 
   /// Starts to ask them, unless their last answers are recent.
   void refresh(const std::string& cluster) const;
+  /// Does the same, and returns the hosts' last answers without waiting for new ones.
+  [[nodiscard]] std::shared_ptr<const boost::json::object>
+  last_statuses(const std::string& cluster) const;
   /// Returns how these members of a trusted cluster stand, by their last answers and the verdicts.
   /// `fresh` has newer answers, if the caller has asked for them. Hosts that dispute their state
   /// are asked to attest. It does not set `authority`.

@@ -14,9 +14,11 @@
 #include "adapters/json/member.hpp"
 #include "messages/checks.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/earlier/cause_in_words.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/host_documents.hpp"
+#include "messages/protocol/impact/impact.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -198,7 +200,8 @@ void add_key_answer(bj::object& newest, const target_outcomes& said) {
 
 /// Withdraws a yes if the provider fails on any node, or if a node does not report on it in time.
 later<void> add_provider_health(cluster_nodes nodes, std::string provider, bj::object& answer) {
-  nodes.wait_at_most(std::chrono::seconds(2));
+  constexpr std::chrono::seconds health_patience{2};
+  nodes.wait_at_most(health_patience);
   http::call get("GET", provider_admin_path(provider, "status"));
   const auto said = co_await nodes.ask_all(std::move(get));
   for (const auto& o : said) {
@@ -211,6 +214,29 @@ later<void> add_provider_health(cluster_nodes nodes, std::string provider, bj::o
     if (health == "error")
       break;
   }
+}
+
+/// Withdraws a yes if the host reports a file or a volume under a primary key that the provider
+/// lacks, or if the provider cannot be read.
+later<void> add_stranded_key(const cluster_nodes& nodes, std::string provider,
+                             const protocol::host_report& report, bj::object& answer) {
+  if (!report.held_keys || answer.contains("refused_key"))
+    co_return;
+  const auto stored = co_await nodes.read("key-providers", provider);
+  if (!stored) {
+    answer.emplace("provider_health", "unknown");
+    if (json::text_of(answer, "opens_its_keys") == "yes")
+      answer["opens_its_keys"] = "unknown";
+    co_return;
+  }
+  const auto native = cluster::decode_object<key_provider>(*stored).primary_keys;
+  for (const auto& held : *report.held_keys)
+    if (held.provider == provider && !native.empty() &&
+        std::ranges::count(native, held.primary_key, &native_key::id) == 0) {
+      answer["refused_key"] = protocol::encode(protocol::key_refusals{
+          provider, held.primary_key, "the provider has no primary key " + held.primary_key});
+      answer["opens_its_keys"] = "no";
+    }
 }
 
 /// As the node says that judged the host last. A host that has no token knows best why: nodes do
@@ -229,6 +255,7 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
   if (json::is_true(newest, "gets_keys"))
     co_await add_provider_health(c.nodes, c.at("provider"), newest);
   const auto status = co_await own_word(in, c, c.at("host"));
+  co_await add_stranded_key(c.nodes, c.at("provider"), status, newest);
   // A node loses its newest verdicts in a crash.
   if (may_attest && status.state == "attested" && shows_failed_attestation(newest)) {
     CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
@@ -297,7 +324,7 @@ void add_host_life_operations(operations& to, const rooms& in) {
       [&in](call& c, const std::string& id) { return rename_member(in, c, id); });
   to.read({"GET",
            "/custos/v1/trust-authority-clusters/{cluster}/kms/providers/{provider}/hosts/{host}",
-           "", p::manage_kms_trust, "Whether a host gets keys of a provider, and why not"},
+           "", p::read_kms_trust, "Whether a host gets keys of a provider, and why not"},
           [&in](call& c) { return judge_access(in, c); });
 }
 

@@ -77,7 +77,10 @@ protocol::summary_ptr listed_summary(const bj::object& host) {
   out.is_own = json::is_true(host, "own_boot");
   if (const auto* const arguments = json::value_of(host, "arguments").if_object())
     out.arguments = std::make_shared<changed_part>(protocol::decode<changed_part>(*arguments));
-  if (out.facts.empty() && !out.is_own)
+  if (const auto* const covers = json::value_of(host, "image_covers").if_object())
+    out.image_covers = std::make_shared<protocol::image_coverage>(
+        protocol::decode<protocol::image_coverage>(*covers));
+  if (out.facts.empty() && !out.is_own && !out.image_covers)
     return nullptr;
   return std::make_shared<const protocol::boot_summary>(std::move(out));
 }

@@ -283,6 +283,8 @@ void add_boot_details(bj::object& to, const host_state& host) {
     to["arguments"] = protocol::encode(*host.running->arguments);
   if (host.running->claims_arguments)
     to["claims_arguments"] = true;
+  if (host.running->image_covers)
+    to["image_covers"] = protocol::encode(*host.running->image_covers);
 }
 
 bj::array json_of(const std::vector<host_state>& hosts) {

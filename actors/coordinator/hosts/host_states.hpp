@@ -55,8 +55,8 @@ std::vector<host_state> host_states(const boost::json::object& statuses,
 
 boost::json::array json_of(const std::vector<host_state>& hosts);
 
-/// Adds `quarantine`, `rejection`, `kernel`, `own_boot`, `arguments` and `claims_arguments`, unless
-/// they are empty.
+/// Adds `quarantine`, `rejection`, `kernel`, `own_boot`, `arguments`, `claims_arguments` and
+/// `image_covers`, unless they are empty.
 void add_boot_details(boost::json::object& to, const host_state& host);
 /// Adds those members, and `check`, `firmware` and `next_boot` unless they are empty.
 void add_details(boost::json::object& to, const host_state& host);

@@ -116,6 +116,15 @@ bool lists_all_unjudged(const protocol::effects_page& page) {
   return std::ssize(page.unjudged.hosts) == page.unjudged.count;
 }
 
+/// Returns whether no node has a verdict on the host, or each has only one on its former TPM.
+bool is_unjudged(const std::string& host, const node_effects& effects,
+                 const standing_list& verdicts) {
+  return find_standing(verdicts, host) == nullptr ||
+         std::ranges::all_of(effects, [&host](const auto& page) {
+           return !page || std::ranges::count(page->unjudged.hosts, host) != 0;
+         });
+}
+
 /// Counts the bound hosts that a change concerns, and on which no node has a verdict.
 std::int64_t count_unjudged(const node_effects& effects, const standing_list& verdicts) {
   const protocol::effects_page* best = nullptr;
@@ -126,7 +135,7 @@ std::int64_t count_unjudged(const node_effects& effects, const standing_list& ve
     return 0;
   if (lists_all_unjudged(*best))
     return std::ranges::count_if(best->unjudged.hosts, [&](const auto& host) {
-      return find_standing(verdicts, host) == nullptr;
+      return is_unjudged(host, effects, verdicts);
     });
   const auto judged =
       std::ranges::count_if(verdicts, [](const auto& row) { return row.quarantined == false; });
@@ -141,7 +150,7 @@ std::string name_unjudged(const node_effects& effects, const standing_list& verd
     if (!page)
       continue;
     for (const auto& host : page->unjudged.hosts)
-      if (names.size() < named_hosts_max && find_standing(verdicts, host) == nullptr &&
+      if (names.size() < named_hosts_max && is_unjudged(host, effects, verdicts) &&
           std::ranges::count(names, host) == 0)
         names.push_back(host);
   }

@@ -3,6 +3,7 @@
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/configuration/stored_structs.hpp"
+#include "actors/coordinator/hosts/unmoved_keys.hpp"
 #include "actors/coordinator/providers/provider_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
@@ -137,11 +138,15 @@ bj::object uses_of(const target_outcome& o) {
 }
 
 /// {"nodes": [...]}: how often each primary key was needed, as every node counted.
-later<bj::object> read_uses(const cluster_nodes& nodes, std::string provider) {
+later<bj::object> read_uses(const rooms& in, const cluster_nodes& nodes, std::string provider) {
   bj::array list;
   for (const auto& o : co_await nodes.ask_all({"GET", provider_admin_path(provider, "uses")}))
     list.push_back(uses_of(o));
-  co_return bj::object{{"nodes", std::move(list)}};
+  bj::object out;
+  out["nodes"] = std::move(list);
+  if (auto unmoved = co_await unmoved_keys(in, provider); !unmoved.empty())
+    out["unmoved"] = std::move(unmoved);
+  co_return out;
 }
 
 async<bj::object> make_native_key(const cluster_nodes& nodes, std::string provider) {
@@ -179,7 +184,7 @@ async<reply> make_primary_key(call& c) {
   co_return reply(id);
 }
 
-async<> retire_primary_key(call& c, const retirement& how, std::int64_t now) {
+async<> retire_primary_key(const rooms& in, call& c, const retirement& how) {
   const auto provider = c.at("provider");
   const auto key = c.at("key");
   if (!how.force) {
@@ -187,10 +192,10 @@ async<> retire_primary_key(call& c, const retirement& how, std::int64_t now) {
     CUSTOS_CO_TRY(const auto document, co_await c.nodes.read("key-providers", provider));
     auto trial = cluster::decode_object<key_provider>(document);
     CUSTOS_CO_CHECK(retire(trial, key));
-    const auto told = co_await read_uses(c.nodes, provider);
+    const auto told = co_await read_uses(in, c.nodes, provider);
     CUSTOS_CO_TRY(const auto uses, keyprovider::read_cluster_uses(bj::serialize(told)));
     const auto judged =
-        keyprovider::judge_retirement(uses, key, std::int64_t{how.days} * day_s, now);
+        keyprovider::judge_retirement(uses, key, std::int64_t{how.days} * day_s, in.now());
     if (!judged.may)
       co_return keyprovider::not_yet(key, judged);
   }
@@ -215,7 +220,9 @@ void add_primary_key_operations(operations& to, const rooms& in) {
   const std::string service = "custos.kms:Providers";
   to.read({"GET", provider_path + "/uses", "", p::read_kms_trust,
            "How often each primary key was needed, at every node"},
-          [](call& c) -> async<reply> { co_return co_await read_uses(c.nodes, c.at("provider")); });
+          [&in](call& c) -> async<reply> {
+            co_return co_await read_uses(in, c.nodes, c.at("provider"));
+          });
   to.change({"POST", provider_path + "/primary-key", service + ".create-primary-key",
              p::manage_kms_trust,
              "Makes a primary key: on the key server, where it becomes the provider's; or for a "
@@ -236,7 +243,7 @@ void add_primary_key_operations(operations& to, const rooms& in) {
        "Removes a primary key of a native provider that no host has needed for `days` (30), or "
        "with force=true any old one: what is encrypted under it is lost"},
       retirement_of,
-      [&in](call& c, const retirement& how) { return retire_primary_key(c, how, in.now()); });
+      [&in](call& c, const retirement& how) { return retire_primary_key(in, c, how); });
 }
 
 } // namespace custos::coordinator

@@ -211,7 +211,8 @@ bj::array report_limits() {
       "The "
       "TPM proves every digest, but not a name that is marked as claimed.",
       "The names of volumes are reported by the hosts. A volume whose key does not come from "
-      "Custos is not listed.",
+      "Custos is not listed. A volume whose disk or header is missing is listed until it is "
+      "unbound or its key is forgotten, because it can be restored.",
       "A host that opens a key that it keeps in its own TPM, or that it has fetched before, "
       "leaves no record.",
       "The coordinator has verified the logs, including its own. For an independent check, run "

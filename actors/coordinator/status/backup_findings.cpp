@@ -13,6 +13,9 @@ constexpr std::int64_t backup_age_s_max = 30L * 24 * 3600;
 /// The timer has a random delay, and a server may be off for one night.
 constexpr std::int64_t night_age_s_max = 50L * 3600;
 
+/// The clocks of a healthy site differ by less.
+constexpr std::int64_t time_ahead_s_max = 600;
+
 /// Returns the code of the finding about the cluster's newest backup, or null if it is good.
 const char* backup_code_of(const protocol::authority_overview& cluster, bool is_daily,
                            std::int64_t now) {
@@ -21,6 +24,8 @@ const char* backup_code_of(const protocol::authority_overview& cluster, bool is_
                    std::ranges::none_of(cluster.nodes, &protocol::node_overview::answers)
                ? "backup-unknown"
                : "no-backup";
+  if (*cluster.last_backup - now > time_ahead_s_max)
+    return "backup-in-future";
   if (now - *cluster.last_backup > backup_age_s_max)
     return "backup-old";
   const auto age_max = is_daily ? night_age_s_max : backup_age_s_max;
@@ -31,9 +36,13 @@ const char* backup_code_of(const protocol::authority_overview& cluster, bool is_
 
 void judge_night(const protocol::backup_night& night, std::int64_t now, site_findings& out) {
   const char* code = now - night.at > night_age_s_max ? "night-missed" : nullptr;
+  if (night.at - now > time_ahead_s_max)
+    code = "backup-in-future";
   if (!night.is_stored || !night.problem.empty())
     code = night.is_stored ? "night-incomplete" : "night-failed";
   auto detail = night.problem;
+  if (night.is_hook_running)
+    code = "night-running";
   if (constexpr std::int64_t hook_s_max = 3600;
       night.is_hook_running && now - night.at > hook_s_max) {
     code = "night-incomplete";
@@ -47,6 +56,18 @@ void judge_night(const protocol::backup_night& night, std::int64_t now, site_fin
                    .remedy = "custos backup daily"});
 }
 
+/// Returns the last night of each server. A node has the outcome if no coordinator has received it.
+std::vector<protocol::backup_night> last_nights(const protocol::overview& site) {
+  auto out = site.daily_backups->nights;
+  for (const auto& cluster : site.trust_authority)
+    for (const auto& node : cluster.nodes)
+      if (node.unreported_night) {
+        std::erase_if(out, [&node](const auto& one) { return one.server == node.node; });
+        out.emplace_back(*node.unreported_night).server = node.node;
+      }
+  return out;
+}
+
 } // namespace
 
 void judge_backups(const protocol::overview& site, std::int64_t now, site_findings& out) {
@@ -56,16 +77,23 @@ void judge_backups(const protocol::overview& site, std::int64_t now, site_findin
       out.push_back({.code = code,
                      .cluster = cluster.cluster,
                      .at = cluster.last_backup.value_or(0),
-                     .remedy = std::string_view(code) == "backup-unknown"
-                                   ? "custos cluster status"
+                     .remedy = std::string_view(code) == "backup-unknown" ? "custos cluster status"
+                               : std::string_view(code) == "backup-in-future"
+                                   ? "custos backup daily"
                                    : "custos backup create"});
+  for (const auto& cluster : site.trust_authority)
+    if (cluster.not_in_backup)
+      out.push_back({.code = "backup-lacks-keys",
+                     .cluster = cluster.cluster,
+                     .subjects = *cluster.not_in_backup,
+                     .remedy = "custos backup create"});
   if (!daily || site.trust_authority.empty())
     return;
   if (!daily->are_on) {
     out.push_back({.code = "daily-backups-off", .remedy = "custos backup enable"});
     return;
   }
-  for (const auto& night : daily->nights)
+  for (const auto& night : last_nights(site))
     judge_night(night, now, out);
   if (!daily->secret_on.empty())
     out.push_back({.code = "secret-on-server",

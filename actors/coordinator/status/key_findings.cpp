@@ -1,9 +1,11 @@
 // The findings about key providers, and about keys that their hosts cannot open.
 
 #include "actors/coordinator/status/site_findings.hpp"
+#include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace custos::coordinator {
 
@@ -87,7 +89,7 @@ private:
                              : one.health == "unknown" ? "provider-unknown"
                                                        : "provider-degraded";
     add(code, one.provider, one.detail,
-        one.detail == protocol::rotation_waits_detail
+        one.awaits_backup.value_or(false)
             ? "custos backup create"
             : "custos provider status " + text::shell_operand(one.provider));
   }
@@ -121,6 +123,38 @@ private:
   site_findings& out_;
 };
 
+/// Returns whether a cluster has the key, or may have it because its providers are unknown.
+bool may_have_key(const protocol::authority_overview& cluster, const protocol::held_key& key) {
+  return !cluster.key_providers || cluster.key_providers_unknown ||
+         std::ranges::any_of(*cluster.key_providers,
+                             [&key](const protocol::provider_overview& one) {
+                               return one.provider == key.provider &&
+                                      (!one.primary_keys ||
+                                       std::ranges::count(*one.primary_keys, key.primary_key) != 0);
+                             });
+}
+
+/// Adds the keys that hosts hold and no cluster has, unless another finding names their provider.
+void judge_held_keys(const protocol::overview& site, site_findings& out) {
+  std::set<std::string> named;
+  for (const auto& one : out)
+    if (one.code == "primary-key-missing" || one.code == "keys-lost" || one.code == "keys-locked")
+      named.insert(one.provider);
+  for (const auto& fleet : site.trusted)
+    for (const auto& one : fleet.held_keys.value_or(std::vector<protocol::key_holders>()))
+      if (!site.trust_authority.empty() &&
+          std::ranges::none_of(
+              site.trust_authority,
+              [&one](const auto& cluster) { return may_have_key(cluster, one.key); }) &&
+          named.insert(one.key.provider).second)
+        out.push_back({.code = "keys-stranded",
+                       .subjects = one.hosts,
+                       .count = one.count,
+                       .provider = text::printable(one.key.provider),
+                       .detail = text::printable(one.key.primary_key),
+                       .remedy = "custos provider list"});
+}
+
 } // namespace
 
 void judge_keys(const protocol::overview& site, site_findings& out) {
@@ -129,6 +163,7 @@ void judge_keys(const protocol::overview& site, site_findings& out) {
     judge.judge_providers();
     judge.judge_access();
   }
+  judge_held_keys(site, out);
 }
 
 } // namespace custos::coordinator

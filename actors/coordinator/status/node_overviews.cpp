@@ -28,6 +28,7 @@ protocol::authority_overview overview_of_nodes(const std::string& cluster,
   protocol::authority_overview out;
   out.cluster = cluster;
   const auto own_id = own_history_in(said, known_id);
+  std::pair<std::int64_t, bool> newest_backup; // Within a second, a complete one counts as newer.
   for (const auto& o : said) {
     const auto answer = answered_document<protocol::cluster_report>(o);
     const auto report = answer.value_or(protocol::cluster_report());
@@ -39,11 +40,16 @@ protocol::authority_overview overview_of_nodes(const std::string& cluster,
         out.leader = report.leader;
       if (report.last_stored_backup > out.last_stored_backup.value_or(0))
         out.last_stored_backup = report.last_stored_backup;
+      if (const std::pair own(report.last_backup, !report.not_in_backup); own > newest_backup) {
+        newest_backup = own;
+        out.not_in_backup = report.not_in_backup;
+      }
     }
     for (const auto* const problem :
          {&report.problem, &report.serving_problem, &report.log_problem})
       if (node.problem.empty())
         node.problem = *problem;
+    node.unreported_night = report.unreported_night;
     node.disk_free_percent = report.disk_free_percent;
     if (report.time > 0)
       node.clock_ahead_s =

@@ -81,7 +81,7 @@ provider_overview health_of_provider(const std::string& provider, const target_o
     return {provider, "unknown",
             "no node told within " + in_seconds(patience) + ": a key server may not answer"};
   if (worst == "ok" && awaits_backup)
-    return {provider, "warning", std::string(protocol::rotation_waits_detail)};
+    return {provider, "warning", "the rotation waits for a backup", {}, true};
   if (worst == "ok" && !rotation.empty())
     return {provider, "warning", "rotation: " + rotation};
   return {provider, worst, worst == "ok" ? "" : detail};
@@ -119,8 +119,15 @@ async<> add_providers(cluster_nodes nodes, std::chrono::milliseconds patience,
   for (const auto& one : known.objects)
     asked.push_back(health_of_one(nodes, one.name, patience));
   list = co_await together(std::move(asked));
-  for (std::size_t i = 0; i < list.size(); ++i)
-    list[i].owners = json::object_of(stored_object(known.objects[i].document), "owners");
+  for (std::size_t i = 0; i < list.size(); ++i) {
+    const auto stored = stored_object(known.objects[i].document);
+    list[i].owners = json::object_of(stored, "owners");
+    std::vector<std::string> ids;
+    for (const auto& key : json::array_of(stored, "primary_keys"))
+      ids.push_back(json::text_of(json::object_in(key), "id"));
+    if (!ids.empty())
+      list[i].primary_keys = std::move(ids);
+  }
   co_return result<void>();
 }
 
@@ -199,12 +206,27 @@ later<bool> read_fleet(const rooms& in, fleet_view& fleet, std::chrono::millisec
   co_return true;
 }
 
+/// Counts the host for each of its keys. Hosts choose these texts, so the list has a limit.
+void count_held_keys(const listed_host& host,
+                     std::map<protocol::held_key, protocol::key_holders>& to) {
+  constexpr std::size_t held_keys_max = 256;
+  for (const auto& key : host.held_keys) {
+    if (to.size() >= held_keys_max && !to.contains(key))
+      continue;
+    auto& holders = to.try_emplace(key, protocol::key_holders{key}).first->second;
+    ++holders.count;
+    if (holders.hosts.size() < protocol::finding_subjects_max)
+      holders.hosts.push_back(host.host);
+  }
+}
+
 protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
-                                   const standing_list& judged, bool with_names) {
+                                   const standing_list& judged, bool with_names, bool with_keys) {
   protocol::trusted_overview out;
   out.cluster = fleet.cluster;
   bj::object boots;
   bj::object examples;
+  std::map<protocol::held_key, protocol::key_holders> held;
   const auto* const fresh = fleet.is_large() ? nullptr : &fleet.statuses;
   for (const auto& host : in.hosts.states_of(fleet.cluster, fleet.members, judged, fresh)) {
     const auto name = [&](std::string_view list) {
@@ -215,6 +237,8 @@ protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
     ++out.hosts.emplace(host.state, 0).first->value().get_int64();
     if (host.state != "attested")
       name(host.state);
+    else
+      count_held_keys(host, held);
     if (!host.next_boot.empty() && host.state != "quarantined") {
       out.unapproved_boots = out.unapproved_boots.value_or(0) + 1;
       name(protocol::unapproved_examples);
@@ -229,6 +253,11 @@ protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
   }
   if (!boots.empty())
     out.comes_back = std::move(boots);
+  if (with_keys && !held.empty()) {
+    auto& listed = out.held_keys.emplace();
+    for (auto& [key, holders] : held)
+      listed.push_back(std::move(holders));
+  }
   if (with_names && !examples.empty())
     out.examples = std::move(examples);
   return out;
@@ -352,7 +381,8 @@ protocol::overview overview_of(const rooms& in, overview_parts seen, privilege_s
   if (!missing.empty() && std::ranges::any_of(seen.fleets, &fleet_view::is_large))
     out.missing_verdicts = std::move(missing);
   for (const auto& fleet : seen.fleets)
-    out.trusted.push_back(counted(in, fleet, judged, may.has(p::read_trusted_hosts)));
+    out.trusted.push_back(
+        counted(in, fleet, judged, may.has(p::read_trusted_hosts), may_see_lockouts(may)));
   count_unlisted(out, judged, seen.fleets);
   report_unjudged_hosts(out, judged, seen.fleets);
   for (const auto& fleet : seen.fleets)

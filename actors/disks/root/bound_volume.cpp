@@ -241,19 +241,6 @@ result<crypto::secret_bytes> ask_key_if_allowed(const host::agent_address& agent
   return ask_key(agent, token);
 }
 
-void give_up_key(const host::agent_address& agent, const host::root_token& token) {
-  auto hurried = agent;
-  hurried.wait_s = 0;
-  auto item = token.key;
-  item.events.clear();
-  auto question = gateway::json_of(item);
-  question["op"] = "give-up-key";
-  question["provider"] = token.provider;
-  if (const auto sent = host::ask_agent(hurried, question); !sent)
-    say("the register of keys still lists the unused key, which `custos key forget` removes: " +
-        sent.failure().message);
-}
-
 result<crypto::secret_bytes> ask_key(const host::agent_address& agent,
                                      const host::root_token& token, bool keep) {
   bj::object question{{"op", "decrypt"},

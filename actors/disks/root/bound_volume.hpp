@@ -80,8 +80,6 @@ result<crypto::secret_bytes> ask_key(const host::agent_address& agent,
 /// provider keeps the key for the initramfs. A refusal would be audited like an attack.
 result<crypto::secret_bytes> ask_key_if_allowed(const host::agent_address& agent,
                                                 const host::root_token& token);
-/// Lets the register know that no header has this key any more. Prints a remark if that fails.
-void give_up_key(const host::agent_address& agent, const host::root_token& token);
 /// Returns true if the agent reports that a node has refused this host.
 bool is_host_refused(const host::agent_address& agent);
 

@@ -4,6 +4,7 @@
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/host_effects.hpp"
 #include "actors/keyprovider/gate/host_access.hpp"
+#include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/gate/unmatched_names.hpp"
 #include "adapters/json/cause.hpp"
 #include "messages/host_identity.hpp"
@@ -52,6 +53,12 @@ async<http::response> explain_access(const node_ports& ports, const routed_reque
   out["gets_keys"] = !refused;
   out["quarantined"] = exclusion_of(*config, id) != host_exclusion::none;
   out["has_usable_primary_key"] = can_make_keys(config->key_providers.find(provider)->second);
+  const auto& named = config->key_providers.find(provider)->second;
+  if (const auto owner = keyprovider::owner_for_new_key({*config, named, id, {}}, {}, "");
+      !refused && !owner)
+    out["no_new_keys"] = owner.failure().message;
+  if (!named.access.machines.empty())
+    out["only_for_machines"] = true;
   if (refused) {
     out["check"] = refused->check;
     out["message"] = refused->message;
@@ -59,7 +66,6 @@ async<http::response> explain_access(const node_ports& ports, const routed_reque
     out["value"] = refused->value;
     out["attestation_failed"] = refused->attestation_failed;
     json::set_cause(out, "cause", refused->cause);
-    const auto& named = config->key_providers.find(provider)->second;
     add_missing_object(out, *refused, keyprovider::missing_objects(named, *config));
   }
   // Without these members, the coordinator reports the host's keys as unknown.

@@ -129,6 +129,29 @@ std::shared_ptr<const changed_part> boot_summaries::own_arguments(const host_ver
   return known->second.difference((*line)->label);
 }
 
+std::shared_ptr<const protocol::image_coverage>
+boot_summaries::gap_of(const host_verdict& verdict) {
+  auto known = coverage_by_image_.find(verdict.image);
+  if (known == coverage_by_image_.end()) {
+    const auto image = config_->base_images.find(verdict.image);
+    if (image == config_->base_images.end())
+      return nullptr;
+    known =
+        coverage_by_image_.emplace(verdict.image, protocol::coverage_of_image(image->second)).first;
+  }
+  if (verdict.accepted_boot.empty() && known->second.is_complete())
+    return nullptr;
+  const auto covered = verdict.accepted_boot.empty()
+                           ? known->second
+                           : protocol::coverage_of_own_boot(known->second, *verdict.boot);
+  if (covered.is_complete())
+    return nullptr;
+  auto& shared = gaps_[covered];
+  if (!shared)
+    shared = std::make_shared<const protocol::image_coverage>(covered);
+  return shared;
+}
+
 protocol::summary_ptr boot_summaries::of(const host_record& record) {
   const auto* const verdict = verdict_on_running_boot(*config_, record);
   if (verdict == nullptr)
@@ -139,6 +162,7 @@ protocol::summary_ptr boot_summaries::of(const host_record& record) {
   if (out.is_own)
     out.arguments = own_arguments(*verdict);
   out.claims_arguments = out.arguments && !(*command_line_.find(boot))->proven;
+  out.image_covers = gap_of(*verdict);
   if (matcher_) {
     const auto answer = matcher_->test(boot);
     out.matches = answer.matches;
@@ -153,7 +177,7 @@ protocol::summary_ptr boot_summaries::of(const host_record& record) {
   const auto* const kernel = kernel_.find(boot);
   auto& shared =
       summaries_[{kernel == nullptr ? nullptr : kernel->get(), out.is_own, out.arguments.get(),
-                  out.matches, out.rests_on_claim, out.claims_arguments}];
+                  out.matches, out.rests_on_claim, out.claims_arguments, out.image_covers.get()}];
   if (!shared) {
     if (kernel != nullptr)
       out.facts.push_back(without_items(*kernel));

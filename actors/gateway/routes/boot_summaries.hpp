@@ -52,14 +52,19 @@ public:
 private:
   fact_ptr without_items(const fact_ptr& fact);
   std::shared_ptr<const changed_part> own_arguments(const host_verdict& verdict);
+  /// Returns null if the verdict covers the whole boot.
+  std::shared_ptr<const protocol::image_coverage> gap_of(const host_verdict& verdict);
 
   config_ptr config_;
   std::optional<attestation::boot_matcher> matcher_;
   bool has_main_facts_;
   attestation::fact_finder kernel_{"kernel"}, command_line_{"command-line"};
   std::map<std::string, image_arguments, std::less<>> images_;
+  std::map<std::string, protocol::image_coverage> coverage_by_image_;
+  std::map<protocol::image_coverage, std::shared_ptr<const protocol::image_coverage>> gaps_;
   std::unordered_map<fact_ptr, fact_ptr> short_facts_;
-  std::map<std::tuple<const boot_fact*, bool, const changed_part*, std::optional<bool>, bool, bool>,
+  std::map<std::tuple<const boot_fact*, bool, const changed_part*, std::optional<bool>, bool, bool,
+                      const protocol::image_coverage*>,
            protocol::summary_ptr>
       summaries_;
 };

@@ -86,6 +86,9 @@ async<http::response> show_cluster(const node_ports& ports, const routed_request
     out.disk_free_percent = static_cast<std::int64_t>(*share * 100);
   out.last_backup = ports.last_backup();
   out.last_stored_backup = ports.last_stored_backup();
+  out.unreported_night = ports.unreported_night();
+  if (auto missing = ports.not_in_backup(); !missing.empty())
+    out.not_in_backup = std::move(missing);
   out.time = ports.now();
   out.data_keys = ports.data_key_ids();
   co_return json_answer(protocol::encode(out));

@@ -149,10 +149,8 @@ private:
 
   [[nodiscard]] bool has_current_verdict(const attestation::host_table& hosts,
                                          const std::string& host) const {
-    if (since_ == 0) // This avoids a copy of each record.
-      return hosts.standing(host).has_value();
-    const auto record = hosts.find(host);
-    return record && record->last.at >= since_;
+    const auto verdict = hosts.last_verdict_on(host);
+    return verdict && verdict->at >= since_ && has_tpm(*before_, host, verdict->tpm);
   }
 
   void add_totals(const attestation::host_table& hosts, const keyprovider::register_table& table,

@@ -217,9 +217,13 @@ async<http::response> show_approval(const node_ports& ports, const routed_reques
   if (then)
     out.approved = keyprovider::access_with(*config, host, *then, tpms);
   if (const auto image = config->base_images.find(then ? then->image : "");
-      image != config->base_images.end() && boot.facts)
+      image != config->base_images.end() && boot.facts) {
     out.unchecked_withdrawals =
         attestation::withdrawn_kinds_in(image->second, newly_unlogged(*boot.facts, accepted));
+    const auto of_image = protocol::coverage_of_image(image->second);
+    if (auto covered = protocol::coverage_of_own_boot(of_image, *boot.facts); covered != of_image)
+      out.covers = std::move(covered);
+  }
   if (accepted != nullptr) {
     out.accepted =
         keyprovider::access_with(*config, host, *accepted, tpm_of_acceptance(accepted, tpms));

@@ -28,10 +28,13 @@ bool is_root_volume(byte_view context) {
          text.find_first_not_of("0123456789abcdefABCDEF-", prefix.size()) == std::string_view::npos;
 }
 
+bool is_volume(byte_view context) {
+  return is_root_volume(context) || as_text(context).starts_with("volume:");
+}
+
 bool must_open_unchanged(const key_provider& provider, std::span<const rewrap_item> items) {
   return items.size() == 1 &&
-         (provider.limits.days_without_node != 0 || is_root_volume(items.front().context) ||
-          as_text(items.front().context).starts_with("volume:"));
+         (provider.limits.days_without_node != 0 || is_volume(items.front().context));
 }
 
 std::uint32_t days_to_keep(const key_provider& provider, std::span<const rewrap_item> items,

@@ -13,6 +13,8 @@ namespace custos::keyprovider {
 /// `custos-host bind-root` makes keys with the context "root:" and the volume's UUID. The host
 /// chooses the context, but a host that lies about its lease could as well ignore it.
 bool is_root_volume(byte_view context);
+/// Returns whether the context is that of a root volume or a data volume.
+bool is_volume(byte_view context);
 
 /// Returns true if the node must open these items even if they are under the current primary key:
 /// the answer may renew a kept key, or is how a host checks that its root disk will open. The

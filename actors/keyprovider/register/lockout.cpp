@@ -2,8 +2,10 @@
 
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/host_access.hpp"
+#include "actors/keyprovider/gate/kept_days.hpp"
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/register/entry_access.hpp"
+#include "adapters/crypto/crypto.hpp"
 #include "messages/host_identity.hpp"
 
 #include <algorithm>
@@ -41,16 +43,41 @@ bool has_ended(const refused_key& refusal, const register_table& table,
   return false;
 }
 
+bool is_entry_of_volume(const register_entry& entry) {
+  const auto context = crypto::from_base64url(entry.context);
+  return context && is_volume(*context);
+}
+
+/// Returns a refusal for each revoked key that a host's volume still has, because a host may not
+/// try such a key before its next boot.
+std::vector<refused_key> revoked_volume_keys(const register_table& table,
+                                             const config_snapshot& config) {
+  std::vector<refused_key> out;
+  if (config.key_revocations.begin() == config.key_revocations.end())
+    return out;
+  for (const auto& [position, row] : table.rows())
+    if (const auto& entry = row.entry;
+        config.key_revocations.contains(entry.id) && !entry.is_forgotten() &&
+        !entry.is_given_up() && config.hosts.contains(entry.host) &&
+        exclusion_of(config, entry.host) == host_exclusion::none && is_entry_of_volume(entry))
+      out.push_back({entry.host, entry.provider, entry.context, "", "", false,
+                     "the key " + entry.id + " of a volume is revoked", entry.used_ms});
+  return out;
+}
+
 } // namespace
 
 std::vector<protocol::key_refusals> open_refusals(const register_table& table,
                                                   const config_snapshot& config, std::int64_t now,
                                                   std::string_view host) {
   std::map<std::pair<std::string, bool>, std::pair<protocol::key_refusals, std::string>> groups;
-  for (const auto& [position, one] : table.refusals().all()) {
-    if ((!host.empty() && one.host != host) || now * 1000 - one.at_ms > refusal_life_ms ||
-        has_ended(one, table, config))
-      continue;
+  auto open = host.empty() ? revoked_volume_keys(table, config) : std::vector<refused_key>();
+  for (const auto& [position, one] : table.refusals().all())
+    if ((host.empty() || one.host == host) && now * 1000 - one.at_ms <= refusal_life_ms &&
+        !has_ended(one, table, config))
+      open.push_back(one);
+  std::ranges::stable_sort(open, {}, &refused_key::host);
+  for (const auto& one : open) {
     auto& [group, last_host] = groups[{one.provider, one.lacks_primary_key}];
     if (std::exchange(last_host, one.host) != one.host)
       group.hosts.add(one.host);

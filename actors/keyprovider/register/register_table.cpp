@@ -98,10 +98,6 @@ bool is_report_of_copy(const register_note& note, const register_entry& seen,
          !known.file.empty() && !known.file.starts_with(reported);
 }
 
-bool is_of_volume(byte_view context) {
-  return is_root_volume(context) || as_text(context).starts_with("volume:");
-}
-
 bool is_embedded(const register_entry& entry) {
   if (entry.kind.empty())
     return false;
@@ -142,7 +138,7 @@ void register_table::add(const register_note& note) {
       (weight_ >= limits_.entries_max || full_hosts_.contains(note.host)))
     return;
   const auto parsed = parse_ciphertext(note.ciphertext);
-  if (!parsed)
+  if (!parsed || is_void_giving_up(note, found == rows_.end() ? nullptr : &found->second))
     return;
   if (found == rows_.end())
     found = rows_.emplace(std::move(position), row()).first;
@@ -159,7 +155,7 @@ void register_table::add(const register_note& note) {
     entry.used_ms = entry.filed_ms = 0;
   // Only a header's own ciphertext is verified without being opened, so a binding that is still
   // being made gives up nothing.
-  if (note.what == key_sighting::verified && entry.used_ms == at_ms && is_of_volume(note.context))
+  if (note.what == key_sighting::verified && entry.used_ms == at_ms && is_volume(note.context))
     give_up_replaced_keys(entry);
   merge(entry, place.entry);
   if (place.change == 0)
@@ -169,6 +165,21 @@ void register_table::add(const register_note& note) {
     return replace(place, std::move(entry), true);
   merge(keys_[entry.id].history, history_in(entry));
   place.entry = std::move(entry);
+}
+
+bool register_table::is_void_giving_up(const register_note& note, const row* known) const {
+  if (note.what != key_sighting::verified || !decode_key_label(note.label).is_given_up)
+    return false;
+  if (known != nullptr && (known->entry.is_forgotten() || known->entry.is_given_up()))
+    return true;
+  if (!as_text(note.context).starts_with(machine_context_prefix))
+    return false;
+  const auto key = keys_.find(note.id);
+  for (const auto* other = key == keys_.end() ? nullptr : key->second.first; other != nullptr;
+       other = other->next_of_key)
+    if (other != known && !other->entry.is_forgotten() && !other->entry.is_given_up())
+      return false;
+  return true;
 }
 
 void register_table::give_up_replaced_keys(const register_entry& current) {

@@ -83,6 +83,9 @@ private:
   void apply_late_disk_label(const register_entry& earlier);
   /// A volume has one key at a time, so this gives up the host's other keys for the same volume.
   void give_up_replaced_keys(const register_entry& current);
+  /// Returns whether the note gives up a key whose entry must stay as it is. A host repeats such
+  /// notes, and may give up the key of a virtual machine only after another host has taken it over.
+  [[nodiscard]] bool is_void_giving_up(const register_note& note, const row* known) const;
   void count(const register_entry& entry, bool adds);
 
   register_limits limits_;

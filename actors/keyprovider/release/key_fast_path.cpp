@@ -86,15 +86,20 @@ result<key_released> key_fast_path::release_opened(gated_call& call, const key_t
   return key_released{ciphertext, std::move(jwe), call.provider->limits.days_without_node};
 }
 
-result<std::string> key_fast_path::unrevoked_id(const gated_call& call,
-                                                const ciphertext_identity& identity,
-                                                const crypto::secret_bytes& key) const {
+std::string key_fast_path::id_of(const ciphertext_identity& identity,
+                                 const crypto::secret_bytes& key) const {
   constexpr std::size_t id_bytes = 16;
   // The digest has a fixed length and no provider's name has a slash, so the input is unambiguous.
   const auto digest = crypto::hmac_sha256(
       deps_.key_id_secret->reveal_secret(),
       {identity.context_hash, as_bytes(identity.provider), as_bytes("/"), key.reveal_secret()});
-  auto id = crypto::hex(byte_view(digest).first(id_bytes));
+  return crypto::hex(byte_view(digest).first(id_bytes));
+}
+
+result<std::string> key_fast_path::unrevoked_id(const gated_call& call,
+                                                const ciphertext_identity& identity,
+                                                const crypto::secret_bytes& key) const {
+  auto id = id_of(identity, key);
   const auto& revocations = call.config->key_revocations;
   const auto found = revocations.find(id);
   if (found == revocations.end())

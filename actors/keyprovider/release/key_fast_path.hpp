@@ -101,7 +101,10 @@ public:
   result<key_released> release_opened(gated_call& call, const key_to_open& what,
                                       const bytes& ciphertext, const crypto::secret_bytes& key,
                                       std::int64_t now);
-  /// Returns the id of a key that was just sealed or opened. Fails if the key is revoked.
+  /// Returns the id of a key that was just sealed or opened.
+  [[nodiscard]] std::string id_of(const ciphertext_identity& identity,
+                                  const crypto::secret_bytes& key) const;
+  /// Does the same, but fails if the key is revoked.
   [[nodiscard]] result<std::string> unrevoked_id(const gated_call& call,
                                                  const ciphertext_identity& identity,
                                                  const crypto::secret_bytes& key) const;

@@ -6,6 +6,7 @@
 #include "actors/keyprovider/key_provider_state_actor.hpp"
 #include "messages/clock.hpp"
 
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 #include <chrono>
 #include <utility>
 
@@ -240,26 +241,29 @@ void key_provider_actor::leave_unchanged(const batch_ptr& b, std::size_t i, key_
   if (!b->only_reports && !must_open_unchanged(*b->job->provider, b->items))
     return settle(b, i, {b->items[i].ciphertext, false, std::nullopt}, {});
   const auto opened = std::make_shared<const key_to_open>(std::move(what));
-  open_under(b->session, opened,
-             [this, b, i, opened](result<crypto::secret_bytes> key, std::string why) {
-               rewrapped_key outcome{b->items[i].ciphertext, false, std::nullopt};
-               const auto& identity = opened->parsed.identity;
-               const auto note = [&]() -> result<void> {
-                 CUSTOS_TRY(auto id, deps_.fast_path->unrevoked_id(*b->job, identity, *key));
-                 return deps_.fast_path->register_key(*b->job, key_sighting::verified,
-                                                      std::move(id), identity, b->items[i]);
-               };
-               if (!key) {
-                 outcome.failure = std::move(key).failure();
-               } else if (const auto noted = note(); !noted) {
-                 why = refusal_detail(noted.failure());
-                 outcome.failure = noted.failure();
-               }
-               // A report also has stray files, which nothing may use any more.
-               if (outcome.failure && !b->only_reports)
-                 deps_.fast_path->register_refusal(*b->job, b->items[i], *outcome.failure);
-               settle(b, i, std::move(outcome), std::move(why));
-             });
+  open_under(
+      b->session, opened, [this, b, i, opened](result<crypto::secret_bytes> key, std::string why) {
+        rewrapped_key outcome{b->items[i].ciphertext, false, std::nullopt};
+        const auto& identity = opened->parsed.identity;
+        const auto note = [&]() -> result<void> {
+          // A host may also give up a key that is revoked.
+          const bool gives_up = b->only_reports && decode_key_label(b->items[i].label).is_given_up;
+          CUSTOS_TRY(auto id, gives_up ? deps_.fast_path->id_of(identity, *key)
+                                       : deps_.fast_path->unrevoked_id(*b->job, identity, *key));
+          return deps_.fast_path->register_key(*b->job, key_sighting::verified, std::move(id),
+                                               identity, b->items[i]);
+        };
+        if (!key) {
+          outcome.failure = std::move(key).failure();
+        } else if (const auto noted = note(); !noted) {
+          why = refusal_detail(noted.failure());
+          outcome.failure = noted.failure();
+        }
+        // A report also has stray files, which nothing may use any more.
+        if (outcome.failure && !b->only_reports)
+          deps_.fast_path->register_refusal(*b->job, b->items[i], *outcome.failure);
+        settle(b, i, std::move(outcome), std::move(why));
+      });
 }
 
 void key_provider_actor::settle(const batch_ptr& b, std::size_t i, rewrapped_key outcome,

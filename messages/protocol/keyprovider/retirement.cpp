@@ -2,6 +2,7 @@
 
 #include "adapters/json/json.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "adapters/text/strings.hpp"
 #include "messages/clock.hpp"
 #include "messages/protocol/keyprovider/ciphertext.hpp"
 
@@ -33,6 +34,7 @@ result<node_uses> read_one(json::object o) {
     out.keys.push_back(std::move(key));
   }
   out.has_embedded_keys = o.has("embedded");
+  out.is_register_full = o.has("register_is_full");
   CUSTOS_TRY(auto registered, o.optional_child("registered"));
   if (registered)
     for (const auto& id : registered->names()) {
@@ -49,6 +51,11 @@ result<std::vector<node_uses>> read_all(json::object o) {
     CUSTOS_TRY(auto one, read_one(std::move(member)));
     out.push_back(std::move(one));
   }
+  CUSTOS_TRY(auto unmoved, o.optional_child("unmoved"));
+  if (unmoved && !out.empty())
+    for (const auto& id : unmoved->names()) {
+      CUSTOS_TRY(out.front().unmoved[id], unmoved->string(id, text_bytes_max));
+    }
   return out;
 }
 
@@ -68,14 +75,25 @@ void judge_node(const node_uses& n, std::string_view key, std::int64_t idle_from
   const auto against = [&](const std::string& why) {
     out.reasons.push_back("node " + n.node + ": " + why);
   };
+  const auto needed = [&](const std::string& why) {
+    against(why);
+    out.is_needed = true;
+  };
+  if (const auto found = n.unmoved.find(std::string(key)); found != n.unmoved.end()) {
+    out.reasons.push_back(found->second +
+                          " has files that it has not rewrapped: see `custos-host status` there");
+    out.is_needed = true;
+  }
   if (!n.problem.empty())
     return against("cannot be asked: " + n.problem);
   if (!key.empty() && n.present == key)
-    against("it is the present primary key");
+    needed("it is the present primary key");
   if (const auto found = n.registered.find(std::string(key)); found != n.registered.end())
     out.registered = std::max(out.registered, found->second);
   if (!n.complete)
     against("it has not counted every use");
+  if (n.is_register_full)
+    against("its register is full and may lack keys: see `custos key list`");
   if (n.since > idle_from)
     against("it counts only since " + timestamp(n.since));
   for (const auto& one : n.keys) {
@@ -87,7 +105,7 @@ void judge_node(const node_uses& n, std::string_view key, std::int64_t idle_from
     out.decrypts += one.decrypts;
     out.rewraps += one.rewraps;
     if (last > idle_from)
-      against("needed at " + timestamp(last));
+      needed("needed at " + timestamp(last));
   }
 }
 
@@ -110,8 +128,26 @@ std::vector<std::string> older_keys(std::span<const node_uses> nodes) {
     for (const auto& [key, entries] : n.registered)
       out.insert(key);
   for (const auto& n : nodes)
+    for (const auto& [key, host] : n.unmoved)
+      out.insert(key);
+  for (const auto& n : nodes)
     out.erase(n.present);
   return {out.begin(), out.end()};
+}
+
+std::vector<std::string> keys_meant_by(std::span<const node_uses> nodes, std::string_view typed) {
+  constexpr std::size_t short_id_chars = 8;
+  auto out = older_keys(nodes);
+  for (const auto& n : nodes)
+    if (!n.present.empty() && std::ranges::count(out, n.present) == 0)
+      out.push_back(n.present);
+  if (std::ranges::count(out, typed) != 0)
+    return {std::string(typed)};
+  std::erase_if(out, [typed](const std::string& id) {
+    return typed.size() < short_id_chars ||
+           !text::lower_case(id).starts_with(text::lower_case(typed));
+  });
+  return out;
 }
 
 retirement judge_retirement(std::span<const node_uses> nodes, std::string_view primary_key_id,
@@ -132,6 +168,7 @@ retirement judge_retirement(std::span<const node_uses> nodes, std::string_view p
     out.reasons.emplace_back(
         "Kubernetes or transit clients use this provider, and Custos cannot see the ciphertexts in "
         "their data and backups: see `custos key list --kind kubernetes,transit`");
+  out.is_needed = out.is_needed || out.registered != 0;
   out.may = out.reasons.empty();
   return out;
 }

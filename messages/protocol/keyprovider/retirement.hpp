@@ -24,6 +24,9 @@ struct node_uses {
   /// The number of entries in the register of keys, by primary key.
   std::map<std::string, std::int64_t> registered = {};
   bool has_embedded_keys = false; ///< See key_register/embedded_keys.hpp.
+  bool is_register_full = false;
+  /// A host for each primary key that has files to rewrap. Only the first node of a cluster has it.
+  std::map<std::string, std::string> unmoved = {};
 };
 
 /// The document of one node (uses_document). errc::malformed.
@@ -34,6 +37,10 @@ result<std::vector<node_uses>> read_cluster_uses(std::string_view document);
 /// Every key that any node needed or has registered keys under, and that is not the present one
 /// anywhere; sorted.
 std::vector<std::string> older_keys(std::span<const node_uses> nodes);
+
+/// Returns the keys that the nodes know and that `typed` may mean: the one with that id, or else
+/// those whose ids begin with its eight or more characters in either case.
+std::vector<std::string> keys_meant_by(std::span<const node_uses> nodes, std::string_view typed);
 
 /// For how long no host may have needed a key, days.
 inline constexpr std::uint32_t idle_days_default = 30;
@@ -47,6 +54,7 @@ struct retirement {
   std::int64_t registered = 0;      ///< The entries that the register of keys still has under it.
   std::vector<std::string> reasons; ///< against it, one a line; empty if it may
   bool has_embedded_keys = false;   ///< If set, only an administrator can decide.
+  bool is_needed = false;           ///< If neither this nor `may` is set, the answer is unknown.
 };
 /// Yes only if every node answered, counted every use, has counted for `idle_s` seconds, and has
 /// not needed the key within them; if the register has no key under it; and if the key is nowhere

@@ -157,6 +157,8 @@ std::string uses_document(const use_table& table, std::string_view node, std::st
   bj::object out{
       {"node", node},           {"provider", provider},         {"primary_key_id", present},
       {"since", table.since()}, {"complete", table.complete()}, {"primary_keys", std::move(list)}};
+  if (registered.is_full)
+    out["register_is_full"] = true;
   if (registered.embedded != 0)
     out["embedded"] = registered.embedded;
   if (!registered.by_primary_key.empty()) {

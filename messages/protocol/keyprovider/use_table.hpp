@@ -82,6 +82,7 @@ result<primary_key_uses> decode_uses(std::string_view document);
 struct registered_keys {
   std::map<std::string, std::int64_t> by_primary_key;
   std::int64_t embedded = 0; ///< See key_register/embedded_keys.hpp.
+  bool is_full = false;      ///< The register has stopped recording some keys.
 };
 
 /// As the API shows a provider's: JSON. `present` is the provider's primary key now.

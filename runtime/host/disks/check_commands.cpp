@@ -70,6 +70,14 @@ void check_after_binding(const host::agent_address& agent, const folders& in,
   check_in_passing(request_for(agent, in, host), check_result::warning);
 }
 
+result<void> check_without_root(const host::agent_address& agent,
+                                const runtime::host_options& host) {
+  CUSTOS_TRY(const auto root, load_settings(folders()));
+  if (root.volumes.empty())
+    CUSTOS_CHECK(run_boot_checks(request_for(agent, folders(), host)));
+  return {};
+}
+
 void add_check_commands(const command_adder& add, host::agent_address& agent,
                         const runtime::host_options& host) {
   const auto a = std::make_shared<check_arguments>();

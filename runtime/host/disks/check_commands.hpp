@@ -15,4 +15,9 @@ void add_check_commands(const command_adder& add, host::agent_address& agent,
 void check_after_binding(const host::agent_address& agent, const folders& in,
                          const runtime::host_options& host);
 
+/// Checks the next boot of a host without a root volume, which has no other timer for that. Only
+/// the agent gets the result. Fails if the settings cannot be read.
+result<void> check_without_root(const host::agent_address& agent,
+                                const runtime::host_options& host);
+
 } // namespace custos::root

@@ -1,5 +1,6 @@
 #include "runtime/host/disks/disk_commands.hpp"
 
+#include "actors/disks/root/bind/given_up_keys.hpp"
 #include "actors/disks/root/bind/refresh_root.hpp"
 #include "actors/disks/root/bind/volume_key.hpp"
 #include "actors/disks/volumes/data_volume.hpp"
@@ -96,7 +97,8 @@ void add_restore_options(CLI::App* to, restore_options& o) {
       ->required();
 }
 
-void add_data_volume_commands(const command_adder& add, const host::agent_address& agent) {
+void add_data_volume_commands(const command_adder& add, const host::agent_address& agent,
+                              const runtime::host_options& host) {
   const auto a = std::make_shared<arguments>();
   a->in = volumes::data_folders();
   a->to_bind.provider = "disk";
@@ -123,12 +125,18 @@ void add_data_volume_commands(const command_adder& add, const host::agent_addres
   add("refresh-volumes",
       "Re-encrypt the keys in the headers of data volumes under the current primary keys, and "
       "replace sealed recovery keys that were shown",
-      [a, &agent] {
+      [a, &agent, &host] {
         check_request request;
         request.agent = agent;
         request.in = a->in;
         auto code = refresh_volumes(request, [](const error& e) { return runtime::complain(e); });
         report_volume_keys(agent, a->in);
+        // The timer for root disks ends with their binding, so this one repeats their keys too.
+        for (const auto& in : {a->in, folders()})
+          if (const auto repeated = repeat_given_up_keys(agent, in); !repeated)
+            say("warning: " + repeated.failure().field + ": " + repeated.failure().message);
+        if (const auto checked = check_without_root(agent, host); !checked)
+          say("warning: the next boot cannot be checked: " + checked.failure().message);
         return code;
       });
 
@@ -158,7 +166,7 @@ void add_commands(const command_adder& add, host::agent_address& agent,
     });
   };
 
-  add_data_volume_commands(with_keys, agent);
+  add_data_volume_commands(with_keys, agent, host);
 
   const auto then_check = [a, &agent, &host](result<int> code) {
     if (code)

@@ -237,6 +237,8 @@ virsh() {{ command virsh "${{@/qemu+ssh:*/$uri}}" --unsafe --migrateuri unix:{at
         self.a.run("mount -t tmpfs own /var/lib/libvirt/swtpm")
         self.migrate(self.b, self.a, command)
         wait_for("the second host has removed the secrets", lambda: not self.secrets_of(self.b))
+        wait_for("the second host has given up the keys", lambda: {self.a.name} == {
+            one["host"] for one in self.stack.custos_json("key", "list") if "given_up" not in one})
         self.a.run("virsh destroy db-1; virsh start db-1")
         self.boots(self.a)
         # Without --persistent, libvirt forgets the machine when it stops.

@@ -55,6 +55,16 @@ class Findings(BoundSiteTest):
         self.run_on("n1", "custos backup daily")
         self.wait_check(0)
 
+        self.run_on("n3", "systemctl stop custos-coordinator; ! custos backup daily || exit 1; "
+                          "systemctl start custos-coordinator")
+        self.assertIn("The daily backup on n3 failed", self.wait_check(WARNING, "night-failed").stdout)
+        self.run_on("n3", "printf '#!/bin/sh\\nkill -KILL $PPID\\n' > /etc/custos/backup-hook; "
+                          "chmod +x /etc/custos/backup-hook; ! custos backup daily || exit 1")
+        self.wait_check(UNKNOWN, "night-running")
+        self.run_on("n3", "rm /etc/custos/backup-hook; custos backup daily")
+        self.wait_check(0)
+        self.assertEqual(self.run_on(LAPTOP, "custos status --check --typo", check=False).returncode, UNKNOWN)
+
         (self.site.machines["n3"].root / DATE_FILE).write_text("-40\n")
         self.assertRegex(self.wait_check(WARNING, "clock-off").stdout, r"clock of n3 is \d+ s behind")
         self.site.set_year(0)
@@ -97,6 +107,8 @@ class Findings(BoundSiteTest):
         self.run_on(LAPTOP, "custos backup create")
         self.wait_result(LAPTOP, f"custos provider why fresh {HOST}",
                          lambda done: done.stdout == f"{HOST} gets keys of fresh.\n")
+        self.run_on(LAPTOP, "custos host-group create db --hosts other; custos provider set fresh --owner group:db")
+        self.assertIn("is not in the host group db", self.run_on(LAPTOP, f"custos provider why fresh {HOST}").stdout)
         [key] = self.site.custos("key list")
         self.run_on(LAPTOP, f"custos key revoke {key['id']} --yes")
         self.assertEqual(self.site.custos(f"provider why disk {HOST}")["opens_its_keys"], "no")
@@ -105,6 +117,35 @@ class Findings(BoundSiteTest):
         self.run_on(LAPTOP, f"custos key unrevoke {key['id']} --yes")
         self.wait_success(HOST, GET_KEY)
         self.wait_check(0)
+
+    def test_a_host_with_only_a_data_volume_reports_its_next_boot(self):
+        self.set_up_new_site()
+        self.run_on(HOST, "\n".join(line for line in BIND.splitlines() if "bind-root" not in line))
+        self.run_on(HOST, 'echo "data UUID=$(cryptsetup luksUUID data) none luks,_netdev" > /etc/crypttab')
+        self.run_on(HOST, "echo '# a change' >> /etc/custos/host.toml")
+        self.assert_fails(HOST, "custos-host check-boot", "host.toml has changed since the agent started")
+        self.run_on(HOST, "cryptsetup luksKillSlot data 1 --key-file phrase --disable-external-tokens; "
+                          "custos-host refresh-volumes")
+        self.wait_check(CRITICAL, "boot-fails")
+        self.run_on(HOST, "custos-host unbind data --key-file phrase; custos-host refresh-volumes")
+        self.wait_check(0)
+
+    def test_retire_check_gives_no_yes_for_an_id_that_names_no_key(self):
+        self.set_up_new_site()
+        [key] = self.site.custos("key list")
+        self.run_on(HOST, "systemctl stop custos-host")
+        self.run_on(LAPTOP, "custos provider rotate disk; custos backup create")
+        self.assert_fails(LAPTOP, f"custos provider retire-check disk --key {key['primary_key'][:8]}",
+                          "the register has 1 key under it")
+        self.assert_fails(LAPTOP, "custos provider retire-check disk --key mistyped", "has no primary key")
+
+    def test_retire_check_sees_a_copy_that_the_agent_cannot_rewrap(self):
+        self.set_up_new_site()
+        self.run_on(HOST, "cd /etc/custos; mkdir -p credentials/app.service; "
+                          "cp -p keys/data.ckek credentials/app.service")
+        self.run_on(LAPTOP, "custos provider rotate disk; custos backup create")
+        self.wait_result(HOST, "custos-host rewrap", lambda done: '"pending":1' in done.stdout)
+        self.assert_fails(LAPTOP, "custos provider retire-check disk", f"{HOST} has files that it has not")
 
     def test_the_report_has_no_probes_and_only_bound_volumes(self):
         self.set_up_new_site()
@@ -117,7 +158,11 @@ class Findings(BoundSiteTest):
             return sorted(one.split()[0] for one in self.report()["hosts"][0]["volumes"].split(", "))
         self.assertEqual(volumes(), ["disk", "root"])
         self.assertEqual([one for one in self.report()["openings"] if "refused" in one["outcome"]], [])
+        [bound] = [one for one in self.site.custos("key list --kind disk") if "given_up" not in one]
+        self.run_on(LAPTOP, f"custos key revoke {bound['id']} --yes")
+        self.wait_result(LAPTOP, "custos status --check", lambda done: "key-refused" in codes_in(done))
         self.run_on(HOST, "custos-host unbind data --key-file phrase")
+        self.run_on(LAPTOP, f"custos key unrevoke {bound['id']} --yes")
         self.assertEqual(volumes(), ["root"])
         keys = self.site.custos("key list --kind disk")
         self.assertEqual(["given_up" in one for one in keys], [True, True], json.dumps(keys))

@@ -1,4 +1,5 @@
 #include "actors/disks/root/bind/bind_warnings.hpp"
+#include "actors/disks/root/bind/given_up_keys.hpp"
 #include "actors/disks/root/bind/passphrase.hpp"
 #include "actors/disks/root/bind/recovery_key.hpp"
 #include "actors/disks/root/bind/volume_key.hpp"
@@ -233,7 +234,7 @@ result<int> bind(const host::agent_address& agent, const folders& in, const bind
       say("the binding that " + o.device + " already has stays, and is now in the settings");
     }
     if (!may_be_in_header(o.device, v.token))
-      give_up_key(agent, v.token);
+      give_up_key(agent, in, v.volume.uuid(), v.token);
     return recovery.failure();
   }
   auto finished = save_settings(in, settings);
@@ -250,7 +251,7 @@ result<int> bind(const host::agent_address& agent, const folders& in, const bind
       std::to_string(v.token.slot) + " has its key and slot " +
       std::to_string(v.token.recovery.slot) + " the recovery key. Both were tested");
   if (former && !o.is_moved) // A moved volume's former key belongs to another host.
-    give_up_key(agent, *former);
+    give_up_key(agent, in, v.volume.uuid(), *former);
   report_volume_keys(agent, in);
   for (const auto& way : other_ways_in(v, o.crypttab, o.from_clevis))
     say("warning: " + way.text + ". " + way.advice);

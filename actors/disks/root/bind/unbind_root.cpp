@@ -1,6 +1,7 @@
 // `custos-host unbind-root`. The settings change first, so that no initramfs is made for a volume
 // that has lost its key. The token goes last, so that an interrupted command can be repeated.
 
+#include "actors/disks/root/bind/given_up_keys.hpp"
 #include "actors/disks/root/bind/passphrase.hpp"
 #include "actors/disks/root/bind/volume_key.hpp"
 #include "actors/disks/root/earlier/unrecorded_slot.hpp"
@@ -177,7 +178,7 @@ result<int> unbind_volume(const host::agent_address& agent, const folders& in,
   if (token)
     warn_of_unproven_slot(volume, token->slot, "the key from Custos");
   if (token && !has_twin)
-    give_up_key(agent, *token);
+    give_up_key(agent, in, volume.uuid(), *token);
   print_unbind_next_step(in);
   return runtime::exit_ok;
 }

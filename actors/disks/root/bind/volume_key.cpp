@@ -3,13 +3,30 @@
 #include "actors/disks/root/own_slots.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "messages/checks.hpp"
+#include "messages/protocol/host_report.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
 
 #include <boost/json.hpp>
+#include <set>
 
 namespace custos::root {
 
 namespace {
+
+/// Returns the primary keys in the headers that can be read.
+boost::json::array keys_in_headers(const folders& in, const boot_settings& settings) {
+  std::set<protocol::held_key> keys;
+  for (const auto& [uuid, known] : settings.volumes)
+    if (const auto v = open_bound(in.volumes + "/" + uuid, in.kind))
+      if (const auto parsed = keyprovider::parse_ciphertext(v->token.key.ciphertext))
+        keys.insert({parsed->identity.provider, parsed->identity.primary_key_id});
+  boost::json::array out;
+  for (const auto& key : keys)
+    if (out.size() < protocol::reported_volumes_max)
+      out.emplace_back(protocol::encode(key));
+  return out;
+}
 
 result<void> send_volume_report(const host::agent_address& agent, const folders& in) {
   CUSTOS_TRY(const auto settings, load_settings(in));
@@ -18,6 +35,7 @@ result<void> send_volume_report(const host::agent_address& agent, const folders&
     CUSTOS_TRY(const auto identity, ask_identity(agent));
     const auto rekey = protocol::rekey_number_of(identity.services);
     report["rekey"] = rekey;
+    report["held_keys"] = keys_in_headers(in, settings);
     report["has_old_keys"] =
         rekey != 0 && std::ranges::any_of(settings.volumes, [&](const auto& listed) {
           const auto v = open_bound(in.volumes + "/" + listed.first, in.kind);

@@ -2,6 +2,7 @@
 
 #include "actors/disks/root/bind/refresh_root.hpp"
 #include "actors/disks/root/check/check_circles.hpp"
+#include "actors/disks/root/crypttab.hpp"
 #include "actors/host/tpm/logs.hpp"
 #include "adapters/bootloader/boot_menu.hpp"
 #include "adapters/bootloader/prediction.hpp"
@@ -15,9 +16,12 @@ namespace {
 /// The longest that a hook of a package, or bind-root, waits for one answer of the agent.
 constexpr unsigned hurried_answer_s = 3;
 
-void report_to_agent(const host::agent_address& agent, const boot_findings& findings) {
+void report_to_agent(const host::agent_address& agent, const boot_findings& findings,
+                     bool has_root) {
   auto report = findings.empty() ? boost::json::object() : summary_for(findings);
   report["op"] = "report-boot";
+  if (!has_root)
+    report["without_root"] = true;
   // If no agent runs, the findings show that already.
   if (const auto sent = host::ask_agent(agent, report);
       !sent && sent.failure().code != errc::unavailable)
@@ -56,7 +60,12 @@ result<boot_check> run_boot_checks(const check_request& request) {
                             "Delete that file, and bind each data volume again"});
   const auto data = loaded ? *loaded : boot_settings();
   const bool has_root = !settings.volumes.empty();
-  if (has_root || (request.thorough && !data.volumes.empty())) {
+  const bool has_boot_volume =
+      has_root || std::ranges::any_of(data.volumes, [&](const auto& one) {
+        return use_at_boot(request.crypttab, one.first, request.in.volumes + "/" + one.first) !=
+               boot_use::none;
+      });
+  if (has_boot_volume || (request.thorough && !data.volumes.empty())) {
     const auto log = host::read_event_log(request.event_log);
     const auto next = log ? bootloader::describe_next_boots(*log, request.places)
                           : result<predicted_boot>(log.failure());
@@ -70,8 +79,7 @@ result<boot_check> run_boot_checks(const check_request& request) {
     check_acceptance(request, has_root ? settings.host : data.host,
                      log ? byte_view(*log) : byte_view(), next, out.findings);
   }
-  // Without a root volume, no timer would keep the report current.
-  report_to_agent(request.agent, has_root ? out.findings : boot_findings());
+  report_to_agent(request.agent, has_boot_volume ? out.findings : boot_findings(), has_root);
   return out;
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/disks/root/check/boot_checks.hpp"
 #include "actors/host/client/boot_digest.hpp"
+#include "actors/host/client/settings_digest.hpp"
 #include "adapters/bootloader/last_boot.hpp"
 #include "adapters/bootloader/machine_files.hpp"
 #include "adapters/bootloader/next_shim.hpp"
@@ -42,6 +43,19 @@ std::optional<boot_finding> check_attested(const check_request& request, const s
   return boot_finding{"attestation", check_result::failed, problem,
                       "An administrator finds the reason with `custos host verdict " +
                           text::shell_operand(host) + "`"};
+}
+
+/// Returns a finding if the agent will start with other settings than those that were checked.
+std::optional<boot_finding> check_agent_settings(const check_request& request) {
+  auto standing = host::ask_agent(request.agent, boost::json::object{{"op", "standing"}});
+  if (!standing) // The check of the attestation reports that.
+    return std::nullopt;
+  const auto read = standing->string("settings", agent_text_bytes_max);
+  if (!read || read->empty() || *read == host::digest_of_settings())
+    return std::nullopt;
+  return boot_finding{"attestation", check_result::unknown,
+                      std::string(host::settings_path) + " has changed since the agent started",
+                      "Run `systemctl restart custos-host`, and check again"};
 }
 
 /// Returns the node's answer for this boot. Fails with errc::not_found if it was not announced.
@@ -139,6 +153,8 @@ void check_acceptance(const check_request& request, const std::string& host, byt
   rest.thorough = request.thorough && !problem; // An announcement would fail in the same way.
   out.push_back(problem ? *std::move(problem)
                         : boot_finding{"attestation", check_result::ok, "the host is attested"});
+  if (auto changed = check_agent_settings(request))
+    out.push_back(*std::move(changed));
   out.push_back(check_next_boot(rest, host, log, next));
   if (auto shim = check_new_shim(request, host, log, next))
     out.push_back(*std::move(shim));

@@ -69,6 +69,29 @@ TEST_F(register_table_test, a_key_that_is_given_up_keeps_its_copy_and_counts_aga
   EXPECT_EQ(table.counts().at("vault").by_primary_key.at("pk-1"), 1);
 }
 
+TEST_F(register_table_test, a_machines_key_is_given_up_only_while_another_host_has_it) {
+  const auto add = [this](key_sighting what, const char* host) {
+    auto one = note(what, host, 1, "pk-1", {"", "", "", false, what == key_sighting::verified});
+    one.context = to_bytes(as_bytes(std::string(machine_context_prefix) + "a"));
+    table.add(one);
+  };
+  add(key_sighting::made, "old");
+  add(key_sighting::verified, "old");
+  EXPECT_FALSE(entry("old", 1).is_given_up());
+  add(key_sighting::opened, "new");
+  add(key_sighting::verified, "old");
+  add(key_sighting::verified, "new");
+  EXPECT_TRUE(entry("old", 1).is_given_up());
+  EXPECT_FALSE(entry("new", 1).is_given_up());
+}
+
+TEST_F(register_table_test, giving_up_a_key_again_does_not_bring_a_forgotten_entry_back) {
+  table.add(note(key_sighting::made, "db", 1));
+  table.forget(id_of(1), "db", now_ms);
+  table.add(note(key_sighting::verified, "db", 1, "pk-1", {"", "", "", false, true}));
+  EXPECT_TRUE(entry("db", 1).is_forgotten());
+}
+
 TEST_F(register_table_test, the_key_in_a_volumes_header_replaces_the_others_of_that_volume) {
   const auto add = [this](key_sighting what, const char* host, int key, std::string_view context) {
     auto one = note(what, host, key);

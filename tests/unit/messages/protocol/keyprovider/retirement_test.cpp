@@ -82,6 +82,21 @@ TEST_F(retirement_test, a_node_that_is_away_may_know_better) {
   expect_against("no node was asked");
 }
 
+TEST_F(retirement_test, a_short_id_means_the_key_that_it_begins) {
+  using ids = std::vector<std::string>;
+  nodes[0].registered = {{"8ee77981aa", 1}, {"1", 1}, {"12", 1}};
+  EXPECT_EQ(keys_meant_by(nodes, "8EE77981"), ids{"8ee77981aa"});
+  EXPECT_EQ(keys_meant_by(nodes, "1"), ids{"1"});
+  EXPECT_EQ(keys_meant_by(nodes, "8ee7"), ids());
+}
+
+TEST_F(retirement_test, a_full_register_makes_it_unknown) {
+  nodes[0].is_register_full = true;
+  expect_against("node n1: its register is full and may lack keys: see `custos key list`");
+  EXPECT_FALSE(judged().is_needed);
+  EXPECT_TRUE(judged("new").is_needed);
+}
+
 TEST_F(retirement_test, a_node_that_counts_for_a_short_time_may_know_nothing) {
   nodes[0].since = now - month + 1;
   expect_against("node n1: it counts only since 2026-12-16T08:00:01Z");
