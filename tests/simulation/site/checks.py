@@ -48,6 +48,38 @@ def check_keys(w):
                          _try_keys(w, name, keys))
 
 
+def _opens_volume(w, machine, name):
+    return w.run(w.agents[machine].command("cryptsetup", "open", "--test-passphrase", "--token-only",
+                                           f"/dev/disk/by-uuid/{name}"))
+
+
+def try_volumes(w, machine, keeping=None):
+    """Opens the volumes on a machine's disk with cryptsetup. In an outage, only the volumes of the providers
+    in `keeping` must open."""
+    for name in w.volumes_of(machine):
+        allowed = w.model.may_open(w.model.machines[machine], name)
+        if allowed and (keeping is None or w.model.volumes[name].provider in keeping):
+            w.eventually("a volume is lost", lambda name=name: not (
+                done := _opens_volume(w, machine, name)) and f"{machine} cannot open {name}: {done.text}")
+        elif _opens_volume(w, machine, name) and allowed is False:
+            raise Violation("a key is leaked", f"{machine} opens the volume {name}")
+
+
+def own_keys(w, machine):
+    """Returns the keys and volumes on a machine's disk that nobody has taken from it on purpose."""
+    stored = [name for name, file in w.files.items() if file.machine == machine and w.file_of(name) and
+              w.file_of(name).exists() and not file.is_abandoned and name not in w.config.revoked]
+    return [name for name in (*stored, *w.volumes_of(machine))
+            if w.config.owns(w.model.machines[machine].tpm, name, w.model.key_of(name))]
+
+
+def unopened_keys(w, machine):
+    """Returns those of a machine's own keys that the model withholds. The others must really open."""
+    try_volumes(w, machine)
+    return [name for name in own_keys(w, machine)
+            if w.model.may_open(w.model.machines[machine], name) is False]
+
+
 def check_credentials(w):
     """Certificates that were withdrawn are refused by the coordinator and the nodes, and valid ones work."""
     for name, is_valid in w.config.credentials.items():
@@ -146,12 +178,8 @@ def _wrong_status(w, status):
 
 
 def _compare(w, view, problem):
-    """Lists may lag for a moment. A list that has been wrong once is not waited for again."""
-    if all(one.kind != f"{view} is wrong" for one in w.findings):
-        try:
-            w.eventually(f"{view} is wrong", problem)
-        except Violation as wrong:
-            w.findings.append(wrong)
+    """Lists may lag for a moment."""
+    w.expect(f"{view} is wrong", problem)
 
 
 def check_lists(w):

@@ -71,6 +71,7 @@ def take_step(w, line):
     is_numbered = not w.is_earlier and remember_change(w, before, one.right)
     if not is_allowed and (w.config != before or (has_effect and (is_numbered or name.endswith("_key")))):
         raise Violation("a user exceeds their rights", f"{w.actor} with the role {before.people[person]}")
+    w.backups.collect(w.servers)
     checks.check_processes(w)
     checks.check_keys(w)
     checks.check_credentials(w)
@@ -96,7 +97,8 @@ def enter_folder(folder, stock):
 
 
 def run(order):
-    paths = {name: order[name] and pathlib.Path(order[name]) for name in ("stock", "binaries", "upgrade")}
+    paths = {name: order[name] and pathlib.Path(order[name])
+             for name in ("stock", "binaries", "upgrade", "plug_in")}
     enter_folder(order["folder"], order["stock"])
     w = World(**paths, is_earlier=order["is_earlier"], patience=order["patience"])
     w.servers.clock.update(order["environment"])

@@ -205,6 +205,7 @@ class Model:
     config: Config = field(default_factory=Config)
     machines: dict = table()
     keys: dict = table()
+    volumes: dict = table()  # UUID -> Key
     servers: list = field(default_factory=lambda: ["n1"])
     fault: tuple = ()  # Its kind, and the server that has it.
     stripped: set = field(default_factory=set)  # The disks from which a removal has taken the services.
@@ -236,11 +237,14 @@ class Model:
     def may_use(self, machine, provider):
         return self._answer(machine, lambda config: config.may_use(machine, provider))
 
+    def key_of(self, name):
+        return self.keys.get(name) or self.volumes[name]
+
     def may_open(self, machine, key):
-        return self._answer(machine, lambda config: config.may_open(machine, key, self.keys[key]))
+        return self._answer(machine, lambda config: config.may_open(machine, key, self.key_of(key)))
 
     def _change_holders(self, change):
-        for name, key in self.keys.items():
+        for name, key in (*self.keys.items(), *self.volumes.items()):
             before = self.config.holders_of(name, key)
             if key.owner == "host" and (after := frozenset(change(before))) != before:
                 self.config.holders[name] = after ^ {Holder(key.maker)}

@@ -74,7 +74,7 @@ def build():
             copy.chmod((TREE / file).stat().st_mode)
     subprocess.run([COPY / "dev", "build", "release", "custos", "custos-node", "custos-coordinator",
                     "custos-host",
-                    "measured-boot"], check=True, stdout=subprocess.DEVNULL)
+                    "measured-boot", "cryptsetup-token-custos-volume"], check=True, stdout=subprocess.DEVNULL)
 
 
 def hunt(runner, name):

@@ -48,6 +48,7 @@ class Runner:
             order = {"folder": folder, "stock": self.stock, "lines": lines, "is_earlier": is_earlier,
                      "binaries": self.earlier if is_earlier else self.binaries,
                      "upgrade": self.binaries if upgrades else None, "deadline": math.inf, "stop_at": "",
+                     "plug_in": self.binaries.parent / "lib/libcryptsetup-token-custos-volume.so",
                      "lists_routes": False, "patience": self.patience, "without": (), "environment": {},
                      **settings}
             done = subprocess.run([*ISOLATED, sys.executable, "-W", "ignore", HERE / "history.py"],

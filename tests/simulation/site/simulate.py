@@ -3,6 +3,7 @@
 `./dev simulate site` builds the programs and starts it."""
 
 import argparse
+import collections
 import concurrent.futures
 import functools
 import itertools
@@ -69,6 +70,7 @@ def parse_arguments():
 def search(runner, asked):
     """Runs histories until the time or the seeds are used up, or one fails. Returns the failures by seed."""
     began, lock, failures, lengths = time.time(), threading.Lock(), {}, []
+    effects = collections.Counter()
     deadline = began + 60 * (asked.minutes or math.inf)
     seeds = itertools.islice(itertools.count(asked.seed), asked.histories)
 
@@ -82,6 +84,7 @@ def search(runner, asked):
                                  seed % UPGRADE_EVERY == 0)
             with lock:
                 lengths.append(len(outcome["lines"]))
+                effects.update(outcome["effects"])
                 print(f"seed {seed}: {lengths[-1]} steps", *(
                     f"  FAILED at step {len(one['lines'])}, {''.join(one['lines'][-1:])}: {one['kind']}: "
                     f"{' '.join(one['detail'].split())[:300]}" for one in outcome["findings"]), sep="\n",
@@ -95,6 +98,8 @@ def search(runner, asked):
         list(threads.map(work, range(asked.jobs)))
     print(f"{sum(lengths)} steps of {len(lengths)} seeds in {time.time() - began:.0f} s; "
           f"{len(failures)} failed")
+    print(f"checked a yes of status {effects['check_status']} times, of provider why "
+          f"{effects['believe_why']} times, and of retire-check {effects['believe_retire_check']} times")
     return failures
 
 

@@ -13,7 +13,8 @@ import subprocess
 from machines import PATH
 from model import Machine, Model, Provider
 from rig.callers import API, AUTHORITY, NODE_PORT, Answer, Caller
-from rig.agents import Agent, Board
+from rig.agents import Agent, Board, read_volume
+from rig.backups import Backups
 from rig.servers import Servers
 from stack import Failed, wait_for
 
@@ -45,7 +46,8 @@ class KeyFile:
     ciphertext: bytes = b""
     id: str = ""
     was_erased: bool = False  # Its disk can come back only as a copy, which may be older than the key.
-    was_forgotten: bool = False
+    was_forgotten: bool = False  # The register may lack it.
+    is_abandoned: bool = False  # The operator has removed it from the register.
 
 
 @dataclasses.dataclass
@@ -54,6 +56,9 @@ class Kept:
     export: object = None  # The configuration in site.yaml.
     exported_labels: dict = None  # Its images, by their stored names.
     backup: object = None
+    earlier_backups: list = dataclasses.field(default_factory=list)  # Those since the last rekey.
+    failed_nights: set = dataclasses.field(default_factory=set)  # The servers whose last night has failed.
+    unbound: dict = dataclasses.field(default_factory=dict)  # A volume's UUID -> its machine.
     token: dict = None  # A join token that was not used at once.
     snapshot: str = None  # The server that has one.
     renewed: set = dataclasses.field(default_factory=set)  # The nodes with a newer key than any snapshot.
@@ -72,15 +77,15 @@ class Kept:
 
 
 class World:
-    def __init__(self, stock, binaries, upgrade, is_earlier, patience):
+    def __init__(self, stock, binaries, upgrade, plug_in, is_earlier, patience):
         self.patience = patience  # The seconds for which a list may lag, or a host may wait for its key.
         self.folder, self.stock = pathlib.Path.cwd(), stock
         self.upgrade, self.is_earlier = upgrade, is_earlier  # Newer programs, and whether these are old.
         self.numbers = itertools.count(1)
         self.model = Model(machines={name: Machine(f"t{name[1:]}", next(self.numbers)) for name in MACHINES})
         self.servers = Servers(self.folder, binaries)
-        self.agents = {name: Agent(self.folder / name) for name in MACHINES}
-        self.boards, self.files = {}, {}
+        self.agents = {name: Agent(self.folder / name, plug_in) for name in MACHINES}
+        self.boards, self.files, self.backups = {}, {}, Backups(self.folder)
         self.callers = {OPERATOR: Caller(home=self.folder / ".config")}
         self.actor, self.uses_api = OPERATOR, False
         self.is_choosing = False  # A replay may also take steps that a seed would not choose.
@@ -107,6 +112,7 @@ class World:
         [primary] = self.primary_keys("disk")
         self.config.providers["disk"] = Provider((primary,), primary)
         self.custos("provider set disk --calls-per-second 100000", must=True)
+        self.backups.collect(self.servers)
 
     def role_of(self, credential):
         return "administrator" if credential == OPERATOR else self.config.people[credential.split("#")[0]]
@@ -203,7 +209,8 @@ class World:
                                                                         done.stderr)), must)
 
     def on_host(self, machine, words):
-        command = self.agents[machine].command(self.servers.binaries / "custos-host", shlex.split(words))
+        command = self.agents[machine].command(self.servers.binaries / "custos-host", "--socket",
+                                               self.agents[machine].socket, *shlex.split(words))
         return self._record(f"ssh {machine} custos-host {words}", self.run(command))
 
     def eventually(self, kind, problem):
@@ -213,6 +220,14 @@ class World:
             wait_for(kind, lambda: seen.append(problem()) or not seen[-1], self.patience)
         except Failed:
             raise Violation(kind, seen[-1]) from None
+
+    def expect(self, kind, problem):
+        """Works like eventually(), but lets the history go on. It does not wait for the same kind again."""
+        if all(one.kind != kind for one in self.findings):
+            try:
+                self.eventually(kind, problem)
+            except Violation as wrong:
+                self.findings.append(wrong)
 
     def power_off(self, name):
         self.agents[name].cut_power()
@@ -243,11 +258,25 @@ class World:
 
     def copy_ciphertexts(self):
         """Copies the hosts' files, which they may have rewrapped. See docs/reference/formats.md."""
-        for name, key in self.model.keys.items():
+        for name, file in self.files.items():
             if (path := self.file_of(name)) and path.exists():
-                self.files[name].ciphertext = text = path.read_bytes()
-                at = 9 + text[6]
-                key.primary, key.is_local = text[at:at + text[at - 1]].decode(), text[5] == 1
+                file.ciphertext = path.read_bytes()
+            _read_primary(self.model.keys[name], file.ciphertext)
+
+    def ciphertext_of(self, name, machine):
+        """Returns the ciphertext and the context of a key, or of a volume on that machine's disk."""
+        if name in self.files:
+            return self.files[name].ciphertext, b""
+        found = read_volume(self.agents[machine].volumes / name)
+        _read_primary(self.model.volumes[name], found[0])
+        return found
+
+    def volumes_of(self, machine):
+        """Yields the bound volumes on a machine's disk, after giving the model that copy of their header."""
+        for name in self.model.volumes:
+            if (self.agents[machine].volumes / name).exists():
+                self.ciphertext_of(name, machine)
+                yield name
 
     def settle(self, restarted=None):
         """Waits until the healthy servers agree, have an active coordinator, and count on each other. The
@@ -283,6 +312,11 @@ class World:
                 return str(members)
             return len(states) > 1 and str(states)
         self.eventually("the servers do not come back", problem)
+
+
+def _read_primary(key, ciphertext):
+    at = 9 + ciphertext[6]
+    key.primary, key.is_local = ciphertext[at:at + ciphertext[at - 1]].decode(), ciphertext[5] == 1
 
 
 def base64url(data):

@@ -4,10 +4,12 @@ import base64
 import hashlib
 import json
 import os
+import pathlib
 import shutil
 import socket
 import struct
 import subprocess
+import sysconfig
 
 from hosts.recorded_log import EV_NO_ACTION, Boot
 from ports import free_ports
@@ -17,6 +19,12 @@ BOARDS = tuple(f"t{number}" for number in range(1, 9))
 KERNELS, FIRMWARE = ("k1", "k2", "k3"), ("f1", "f2")
 SWTPM_INIT, RSA_EK = 2, "0x81010001"
 TPM_STARTUP, TPM_SHUTDOWN, TPM_PCR_EXTEND = 0x144, 0x145, 0x182
+PLUG_IN_FOLDER = pathlib.Path("usr/lib", sysconfig.get_config_var("MULTIARCH"), "cryptsetup")
+# libfaketime needs /dev/shm, which the overlay would hide.
+MOUNTS = """set -e; mount --bind "$0/disk/etc" /etc/custos; mount --bind /dev/shm "$0/shm"
+for top in usr dev; do mount -t overlay -o "lowerdir=$0/$top:/$top" overlay /$top; done
+mount --bind "$0/shm" /dev/shm; exec env "$@"
+"""
 EMPTY_PASSWORD = struct.pack(">IIHBH", 9, 0x40000009, 0, 0, 0)
 
 
@@ -47,6 +55,14 @@ def _exchange(port, request):
         return connection.recv(4096)
 
 
+def read_volume(file):
+    """Returns the ciphertext and the context in the header of a bound volume."""
+    with open(file, "rb") as image:
+        [token] = [one["key"] for one in json.loads(image.read(16384)[4096:].rstrip(b"\0"))["tokens"].values()
+                   if "key" in one]
+    return tuple(base64.urlsafe_b64decode(token[member] + "==") for member in ("ciphertext", "context"))
+
+
 class Board:
     def __init__(self, stock, name):
         self.port = free_ports(2)
@@ -72,24 +88,37 @@ class Board:
 
 
 class Agent:
-    """The agent of one machine. It sees `disk`/etc as /etc/custos."""
+    """The agent of one machine. It sees `disk`/etc as /etc/custos, its volumes by their UUIDs, and
+    cryptsetup's plug-in."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, plug_in):
         self.folder, self.disk, self.process = folder, folder / "disk", None
         self.keys, self.socket = self.disk / "etc/keys", folder / "agent.sock"
+        self.volumes = self.disk / "etc/images"
+        for below in PLUG_IN_FOLDER, "usr/bin", "dev/disk", "shm":
+            (folder / below).mkdir(parents=True)
+        shutil.copy(plug_in, folder / PLUG_IN_FOLDER)
+        (folder / "dev/disk/by-uuid").symlink_to("/etc/custos/images")
+        (folder / "usr/bin/custos-host").write_text(
+            f'#!/bin/sh\nexec {folder}/program --socket {self.socket} "$@"\n')
+        (folder / "usr/bin/custos-host").chmod(0o755)
         self.erase()
 
     def erase(self):
         if self.disk.exists():
             shutil.rmtree(self.disk)
         self.keys.mkdir(parents=True)
+        self.volumes.mkdir()
+        (self.disk / "etc/host.toml").touch()
 
     def start(self, program, environment, name, board, log):
-        self.socket.unlink(missing_ok=True)
+        for stale in self.socket, self.folder / "program":
+            stale.unlink(missing_ok=True)
+        (self.folder / "program").symlink_to(program)
         with open(self.folder / "agent.log", "ab") as output:
             self.process = subprocess.Popen(
-                ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/custos && exec env "$@"',
-                 self.disk / "etc", *(f"{key}={value}" for key, value in environment.items()), program,
+                ["unshare", "--mount", "sh", "-c", MOUNTS, self.folder,
+                 *(f"{key}={value}" for key, value in environment.items()), program,
                  "--name", name, "--data-dir", self.disk / "data", "--socket", self.socket,
                  "--tcti", f"swtpm:host=127.0.0.1,port={board.port}", "--event-log", log,
                  "--ima-log", "", "--os-log", "", "--ops-listen", "off"],
@@ -128,6 +157,5 @@ class Agent:
     def ask(self, operation):
         return self.ask_all([{"op": operation}])[0]
 
-    def command(self, program, words):
-        return ["nsenter", f"--target={self.process.pid}", "--mount", "--wd", program, "--socket",
-                self.socket, *words]
+    def command(self, *words):
+        return ["nsenter", f"--target={self.process.pid}", "--mount", "--wd", *words]

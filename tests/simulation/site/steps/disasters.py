@@ -1,6 +1,7 @@
 """Backups, and what follows the loss or theft of servers."""
 
 import dataclasses
+import re
 import shutil
 
 from machines import command
@@ -11,6 +12,7 @@ from steps.registry import each, step, when
 from steps.servers import is_healthy, keep_credential, recover_on_n1
 from world import OPERATOR, Violation
 
+EARLIER_BACKUPS_MAX = 9
 PASSPHRASE = "--passphrase-file secrets/passphrase"
 
 
@@ -38,6 +40,7 @@ def _keep(w, folder, secret):
     """Remembers a backup, after which the newest primary keys are used."""
     file = max((w.folder / folder).glob("*-cluster.custos-backup")).relative_to(w.folder)
     registered = {name for name, key in w.files.items() if not key.was_forgotten}
+    w.kept.earlier_backups = [*filter(None, [w.kept.backup]), *w.kept.earlier_backups][:EARLIER_BACKUPS_MAX]
     w.kept.backup = Backup(folder, file, secret, w.config.copy(), registered)
     w.kept.needs_a_backup = False
     use_newest_primaries(w)
@@ -63,11 +66,6 @@ def confirm_primary_keys(w):
     return back_up(w, "key")
 
 
-@step(0.05, lambda w: each(w.model.servers) if is_healthy(w) else [])
-def back_up_daily(w, name):
-    return w.on_server(name, "custos backup daily")
-
-
 @step(0.5, lambda w: each(w.model.keys) if w.kept.backup else [])
 def open_with_backup(w, name):
     """A backup opens every key whose native primary key it has, without a server."""
@@ -81,7 +79,20 @@ def open_with_backup(w, name):
     return done
 
 
-@step(0.12, lambda w: when(is_healthy(w) and w.kept.backup and not w.is_earlier))
+def _can_restore(w):
+    """The first releases lack the command."""
+    return is_healthy(w) and w.kept.backup and (
+        not w.is_earlier or re.search(r"^ +restore ", w.look("--help").out, re.MULTILINE))
+
+
+@step(0.3, lambda w: each(map(str, range(1, len(w.kept.earlier_backups) + 1))) if _can_restore(w) else [])
+def restore_earlier(w, back):
+    """The later backups were on the lost servers."""
+    w.kept.backup, *w.kept.earlier_backups = w.kept.earlier_backups[int(back) - 1:]
+    return restore(w)
+
+
+@step(0.12, lambda w: when(_can_restore(w)))
 def restore(w):
     """All servers are destroyed. The restore undoes every change after the backup."""
     backup = w.kept.backup
@@ -98,6 +109,7 @@ def restore(w):
         file.was_forgotten = name not in backup.registered
     w.on_server("n1", f"custos restore {backup.folder} {backup.secret}")
     w.changes.clear()
+    w.kept.failed_nights.clear()
     end_token(w)
     w.kept.snapshot, w.kept.last_change = None, 0
     w.kept.restored = w.kept.lost_records = w.kept.needs_a_backup = True
@@ -130,6 +142,7 @@ def rekey(w):
                primaries=tuple(dict.fromkeys((*w.config.providers[name].primaries, *w.primary_keys(name)))))
     w.kept.snapshot = None
     w.kept.rekeys += 1
+    w.kept.backup, w.kept.earlier_backups = None, []  # Hosts and logins have left their CA.
     return _keep(w, folder, PASSPHRASE)
 
 

@@ -51,6 +51,9 @@ def reinstall(w, name):
     w.note(f"the disk of {name} is erased")
     w.power_off(name)
     w.agents[name].erase()
+    w.model.volumes = {volume: key for volume, key in w.model.volumes.items()
+                       if any((agent.volumes / volume).exists() for agent in w.agents.values())}
+    w.kept.unbound = {volume: machine for volume, machine in w.kept.unbound.items() if machine != name}
     for file in w.files.values():
         file.was_erased |= file.machine == name
     w.model.machines[name].disk = next(w.numbers)

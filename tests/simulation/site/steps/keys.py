@@ -131,7 +131,7 @@ def unrevoke(w, name):
 def forget_key(w, name):
     key = w.files[name].id
     if done := w.change(f"key forget {key}", "POST", f"{AUTHORITY}/kms/keys/{key}/forget", {}):
-        w.files[name].was_forgotten = True
+        w.files[name].was_forgotten = w.files[name].is_abandoned = True
     return done
 
 

@@ -33,6 +33,7 @@ def lose(w, name, is_valid=False):
                               for end in ("crt", "key")], is_valid)
     w.servers.destroy(name)
     w.model.servers.remove(name)
+    w.kept.failed_nights.discard(name)
     w.kept.lost_records = True
     w.kept.snapshot = None
 
