@@ -41,6 +41,7 @@ foreach(main IN LISTS tools)
   custos_use_headers(${program} shared_code)
 endforeach()
 target_link_libraries(kmip-test-server PRIVATE custos_kmip_codec custos_http)
+target_link_libraries(finding-examples PRIVATE custos_coordinator_program)
 # Its hosts are those of `custos-load fanout`.
 target_link_libraries(host-fleet PRIVATE custos_load)
 
@@ -93,5 +94,5 @@ add_custom_target(system_test_programs)
 if(CUSTOS_WITH_CAF AND CUSTOS_BENCH)
   add_dependencies(system_test_programs custos custos-node custos-coordinator custos-host custos-kubernetes
     custos-transit cryptsetup-token-custos-volume console measured-boot custos-load host-fleet kmip-test-server
-    raft-simulate tls_tests)
+    finding-examples raft-simulate tls_tests)
 endif()

@@ -13,6 +13,7 @@ import shutil
 import tempfile
 import time
 
+from canned_coordinator import canned_coordinator
 from contract_client import Client, Contract
 from host_fleet import HostFleet
 from stack import Stack, test_arguments, wait_for
@@ -109,6 +110,17 @@ class Site:
         step = int(time.time()) // 30 + steps_ahead
         mac = hmac.digest(base64.b32decode(secret.replace(" ", "")), step.to_bytes(8, "big"), "sha1")
         return f"{(int.from_bytes(mac[mac[-1] & 15:][:4], 'big') & 0x7fffffff) % 10**6:06}"
+
+    def finding_examples(self):
+        """Returns an overview for each finding, with its metrics and the result of `status --check`."""
+        s = self.stack
+        examples = json.loads(s.run(s.binaries / "finding-examples").stdout)
+        with canned_coordinator(s) as (options, answers):
+            for one in examples:
+                answers["/api/custos/v1/overview"] = one["overview"]
+                done = s.run(s.binaries / "custos", *options, "status", "--check", check=False)
+                one["check"] = {"exit": done.returncode, "text": done.stdout + done.stderr}
+        return examples
 
     def stop(self, name):
         return self.stack.stop(name)
