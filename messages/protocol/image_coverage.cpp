@@ -70,8 +70,11 @@ image_coverage coverage_of_own_boot(image_coverage of_image, const boot_facts& b
   // A unified kernel image has all three parts, and a boot that measures its files needs no initrd.
   constexpr std::uint32_t files = 1U << 9U;
   constexpr std::uint32_t sections = 1U << 11U;
-  limit(of_image.kernel, has_kernel || (used & sections) != 0, 1U << 4U | files | sections);
-  limit(of_image.arguments, has_arguments || (used & sections) != 0, 1U << 8U | sections);
+  constexpr std::uint32_t grub = 1U << 8U | files;
+  constexpr std::uint32_t arguments = 1U << 8U | sections | 1U << 12U;
+  limit(of_image.kernel, has_kernel || (used & sections) != 0 || (used & grub) == grub,
+        1U << 4U | files | sections);
+  limit(of_image.arguments, has_arguments || (used & arguments) != 0, arguments);
   limit(of_image.initrd, has_initrd || (used & (files | sections)) != 0, files | sections);
   return of_image;
 }

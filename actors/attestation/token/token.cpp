@@ -164,6 +164,7 @@ void write_ours(json::writer& w, const std::string& out, const token_claims& c) 
   w.name("image").begin_object();
   w.name("name").string(c.image);
   w.name("version").string(c.image_version);
+  w.end_object();
   if (c.coverage) {
     w.name("covers").begin_object();
     w.name("kernel").string(c.coverage->kernel);
@@ -171,7 +172,6 @@ void write_ours(json::writer& w, const std::string& out, const token_claims& c) 
     w.name("initrd").string(c.coverage->initrd);
     w.end_object();
   }
-  w.end_object();
   w.name("bank").string(c.bank);
   write_numbers(w, "pcrs_used", c.pcrs_used);
   write_numbers(w, "pcrs_ignored", c.pcrs_ignored);

@@ -162,7 +162,6 @@ class SeveralNodes(WebSite):
     def assert_boot_is_unknown_until_it_attests(self):
         wait_for("an unknown kernel", lambda: self.listed_kernel("dell-2") is None)
         self.assertIn("a node may have lost a later verdict", self.custos("host", "list"))
-        wait_for("the kernel of the running host", lambda: self.listed_kernel("dell-1") == "6.1.0-1")
         self.assertIn("--unknown", self.script("host", "list", "--with", "kernel=6.1.0-1").stderr)
         self.assertIn("later boots may be missing", self.script("host", "show", "dell-2").stderr)
         report = json.loads(self.custos("report", "--format", "json", check=False).stdout)
@@ -183,6 +182,7 @@ class SeveralNodes(WebSite):
         self.stack.stop(second, signal.SIGKILL)
         wait_for_next_second()
         self.start_again(second)
+        self.assertEqual(self.listed_kernel("dell-1"), "6.1.0-1")  # It runs, and confirms its boot.
         self.assert_boot_is_unknown_until_it_attests()
 
     def test_a_boot_in_a_deleted_store_is_unknown(self):

@@ -107,8 +107,6 @@ class Findings(BoundSiteTest):
         self.run_on(LAPTOP, "custos backup create")
         self.wait_result(LAPTOP, f"custos provider why fresh {HOST}",
                          lambda done: done.stdout == f"{HOST} gets keys of fresh.\n")
-        self.run_on(LAPTOP, "custos host-group create db --hosts other; custos provider set fresh --owner group:db")
-        self.assertIn("is not in the host group db", self.run_on(LAPTOP, f"custos provider why fresh {HOST}").stdout)
         [key] = self.site.custos("key list")
         self.run_on(LAPTOP, f"custos key revoke {key['id']} --yes")
         self.assertEqual(self.site.custos(f"provider why disk {HOST}")["opens_its_keys"], "no")
@@ -117,6 +115,10 @@ class Findings(BoundSiteTest):
         self.run_on(LAPTOP, f"custos key unrevoke {key['id']} --yes")
         self.wait_success(HOST, GET_KEY)
         self.wait_check(0)
+        self.run_on(LAPTOP, "custos host-group create db --hosts other")
+        self.run_on(LAPTOP, "custos provider set fresh --owner group:db")
+        why = self.run_on(LAPTOP, f"custos provider why fresh {HOST}")
+        self.assertIn("is not in the host group db", why.stdout)
 
     def test_a_host_with_only_a_data_volume_reports_its_next_boot(self):
         self.set_up_new_site()
