@@ -223,22 +223,34 @@ async<> undo_in_cluster(const rooms& in, const call& c, const numbered_change& a
   co_return result<void>();
 }
 
-/// Returns, by cluster, how each rule was before its first write since this change began.
+/// Adds the members that the step has written, as they were before, unless an earlier step has
+/// written them too. One that did not exist is null.
+void recall_members(const change_step& step, object_kind kind, host_rules& to) {
+  auto rule = std::ranges::find_if(
+      to, [&](const host_rule& one) { return one.kind == kind && one.name == step.name; });
+  if (rule == to.end())
+    rule = to.insert(to.end(), {kind, step.name, {}});
+  if (step.before)
+    rule->document.insert(step.before->begin(), step.before->end());
+  if (step.after)
+    for (const auto& member : *step.after)
+      rule->document.emplace(member.key(), nullptr);
+}
+
+/// Returns, by cluster, how the members of rules were before their first write since this change
+/// began.
 result<std::map<std::string, host_rules>> rules_before(const rooms& in, std::uint64_t number) {
   CUSTOS_TRY(const auto journal, journal_in(in));
   CUSTOS_TRY(const auto all, journal.list(in.now()));
   std::map<std::string, host_rules> out;
-  std::set<std::string> seen;
   for (const auto& change : all) {
     if (change.number < number)
       continue;
     CUSTOS_TRY(const auto steps, journal.steps_of(change.number));
     for (const auto& step : steps)
       if (const auto kind = object_kind_of(step.kind);
-          (kind == object_kind::host_group || kind == object_kind::key_provider) &&
-          seen.insert(step.cluster + "/" + step.kind + "/" + step.name).second)
-        out[step.cluster].push_back(
-            {*kind, step.name, step.before.value_or(boost::json::object())});
+          kind == object_kind::host_group || kind == object_kind::key_provider)
+        recall_members(step, *kind, out[step.cluster]);
   }
   return out;
 }

@@ -144,7 +144,15 @@ void recall_named_hosts(host_rules& rules, const host_rules& earlier) {
     const auto found = std::ranges::find_if(earlier, [&rule](const host_rule& one) {
       return one.kind == rule.kind && one.name == rule.name;
     });
-    rule.named_before = (found == earlier.end() ? rule : *found).named_hosts();
+    auto before = rule;
+    if (found != earlier.end())
+      for (const auto& [member, value] : found->document) {
+        if (value.is_null())
+          before.document.erase(member);
+        else
+          before.document[member] = value;
+      }
+    rule.named_before = before.named_hosts();
   }
 }
 
