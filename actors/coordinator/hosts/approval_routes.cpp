@@ -154,7 +154,8 @@ async<bj::object> approve_at_node(const call& c, const bj::object& body) {
   CUSTOS_CO_TRY(const auto found, co_await examine_approval(c.nodes, c.at("host")));
   CUSTOS_CO_TRY(const auto node, found.node);
   CUSTOS_CO_TRY(const auto bodies, co_await approval_bodies(c, found, body));
-  if (const auto& covers = found.question.covers; covers && covers->has("no")) {
+  // Without a coordinator there is no task, and an emergency command is never held up.
+  if (const auto& covers = found.question.covers; covers && covers->has("no") && c.nodes.task()) {
     auto warning = "The approval for " + found.question.host;
     warning.append(" ").append(protocol::gap_in_words(*covers));
     warning.append(", so the host gets keys with any.");

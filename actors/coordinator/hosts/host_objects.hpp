@@ -25,7 +25,7 @@ struct host_rule {
 };
 using host_rules = std::vector<host_rule>;
 
-/// Sets `named_before` in each rule from its first state in `earlier`. A rule that is not there has
+/// Sets `named_before` in each rule from the members in `earlier`. A member that is not there has
 /// not changed since.
 void recall_named_hosts(host_rules& rules, const host_rules& earlier);
 

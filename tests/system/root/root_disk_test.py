@@ -300,7 +300,7 @@ class RootDisk(Site):
         key = self.keys()[volume.uuid]
         self.good(self.command("unbind-root", volume.file))
         self.assertEqual([volume.opens_with(one) for one in (key, second, PASSPHRASE)], [False, True, True])
-        self.assertEqual(list((self.folder / "etc").iterdir()), [])
+        self.assertEqual([file.name for file in (self.folder / "etc").iterdir()], ["given-up.json"])
 
     def test_what_cannot_be_bound_stays_as_it_is(self):
         volume = Volume(self.volumes)
