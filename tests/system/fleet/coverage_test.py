@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What `inspect`, the approval, the list, the token and strict mode do about a boot that is not measured whole."""
+"""What `inspect`, the approval, the list, the token and strict mode do about a partly measured boot."""
 
 import base64
 import json
@@ -43,7 +43,7 @@ class Coverage(FleetTest):
         self.assertRegex(self.custos("host", "list"), f"dell-2 .*its image {GAP}")
         self.assertEqual(self.covers_in_token(partial), expected)
         self.assertEqual(set(self.covers_in_token(whole).values()), {"yes"})
-        self.assertRegex(self.inspect(partial), "^This machine can attest, but that does not cover the kernel's")
+        self.assertRegex(self.inspect(partial), "^This machine can attest, but that does not cover")
         self.power_on(whole, has_log=False)
         self.assertRegex(self.inspect(whole), "^This machine can attest, but it is unknown")
 

@@ -26,7 +26,8 @@ class Backups:
         """Finds new backups and recovery secrets. A restore's copies are not new."""
         roots = [machine.root for machine in servers.machines.values()]
         found = [file for place in ON_LAPTOP for file in self.folder.glob(f"{place}/{CLUSTER_FILES}")]
-        found += [file for root in roots for place in ON_SERVERS for file in (root / place).glob(CLUSTER_FILES)]
+        found += [file for root in roots for place in ON_SERVERS
+                  for file in (root / place).glob(CLUSTER_FILES)]
         for file in sorted(set(found) - self.seen, key=os.path.getmtime):
             shutil.copy(file, self.newest.file)
             self.newest.time = os.path.getmtime(file) + servers.days * 86400
@@ -44,5 +45,5 @@ class Backups:
             (file := self.folder / f"recovery-{number}").write_text(secret)
             file.chmod(0o600)
             ways.insert(1, f"--passphrase-file {file.name}")
-        return any(w.look(f"backup open-key {self.newest.file} proof.ckek {way} --out proof-{next(w.numbers)}")
-                   for way in ways)
+        return any(w.look(f"backup open-key {self.newest.file} proof.ckek {way} "
+                          f"--out proof-{next(w.numbers)}") for way in ways)

@@ -77,7 +77,7 @@ def read_report(w):
     """Within an hour, the report no longer has the volumes that an attested host has not bound."""
     def problem():
         hosts = {row["host"]: row["volumes"] for row in w.look("report --format json").json["hosts"]}
-        return next((f"{host} has {hosts[host]}" for name, host in unbound if name in hosts.get(host, "")), "")
+        return ", ".join(f"{host} has {name}" for name, host in unbound if name in hosts.get(host, ""))
 
     unbound = [(name, w.config.name_of(w.model.machines[machine].tpm))
                for name, machine in w.kept.unbound.items() if machine in w.running() and
