@@ -23,7 +23,7 @@ test("all views show the same findings for every code of the manual", async ({ p
     const found = overview.findings ?? [];
     const kinds = found.map(({ severity, code }) => `${severity} ${code}`);
     for (const kind of kinds) seen.add(kind);
-    expect(metrics.toSorted()).toEqual(kinds.toSorted());
+    expect([...metrics].sort()).toEqual([...kinds].sort());
 
     expect(check.text.trimEnd().split("\n").slice(1)).toEqual(
       found.map(({ message, remedy }, i) => `${kinds[i]}: ${message}${remedy ? ` Run: ${remedy}` : ""}`),
@@ -39,5 +39,5 @@ test("all views show the same findings for every code of the manual", async ({ p
   }
   const manual = readFileSync("../docs/reference/findings.md", "utf8");
   const listed = [...manual.matchAll(/^\| `([a-z-]+)` \| ([a-z]+)[^|]*\|[^|]+\| \S[^|]*\|$/gm)];
-  expect(listed.map(([, code, severity]) => `${severity} ${code}`).toSorted()).toEqual([...seen].toSorted());
+  expect(listed.map(([, code, severity]) => `${severity} ${code}`).sort()).toEqual([...seen].sort());
 });
