@@ -1,3 +1,4 @@
+#include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/register/lockout.hpp"
 #include "actors/keyprovider/register/register_listing.hpp"
 #include "actors/keyprovider/release/sealing.hpp"
