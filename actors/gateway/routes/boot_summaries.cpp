@@ -131,6 +131,13 @@ std::shared_ptr<const changed_part> boot_summaries::own_arguments(const host_ver
 
 std::shared_ptr<const protocol::image_coverage>
 boot_summaries::gap_of(const host_verdict& verdict) {
+  // Nearly every host of a large list ends here.
+  const auto& boot = *verdict.boot;
+  if (complete_image_ == verdict.image &&
+      (verdict.accepted_boot.empty() ||
+       (kernel_.find(boot) != nullptr && command_line_.find(boot) != nullptr &&
+        initrd_.find(boot) != nullptr)))
+    return nullptr;
   auto known = coverage_by_image_.find(verdict.image);
   if (known == coverage_by_image_.end()) {
     const auto image = config_->base_images.find(verdict.image);
@@ -139,11 +146,11 @@ boot_summaries::gap_of(const host_verdict& verdict) {
     known =
         coverage_by_image_.emplace(verdict.image, protocol::coverage_of_image(image->second)).first;
   }
-  if (verdict.accepted_boot.empty() && known->second.is_complete())
-    return nullptr;
+  if (known->second.is_complete())
+    complete_image_ = verdict.image;
   const auto covered = verdict.accepted_boot.empty()
                            ? known->second
-                           : protocol::coverage_of_own_boot(known->second, *verdict.boot);
+                           : protocol::coverage_of_own_boot(known->second, boot);
   if (covered.is_complete())
     return nullptr;
   auto& shared = gaps_[covered];

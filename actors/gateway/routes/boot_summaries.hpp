@@ -58,7 +58,8 @@ private:
   config_ptr config_;
   std::optional<attestation::boot_matcher> matcher_;
   bool has_main_facts_;
-  attestation::fact_finder kernel_{"kernel"}, command_line_{"command-line"};
+  attestation::fact_finder kernel_{"kernel"}, command_line_{"command-line"}, initrd_{"initrd"};
+  std::optional<std::string> complete_image_; ///< The last image that has covered everything.
   std::map<std::string, image_arguments, std::less<>> images_;
   std::map<std::string, protocol::image_coverage> coverage_by_image_;
   std::map<protocol::image_coverage, std::shared_ptr<const protocol::image_coverage>> gaps_;
