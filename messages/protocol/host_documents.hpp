@@ -67,7 +67,7 @@ struct boot_summary {
   std::optional<bool> matches = {}; ///< As in filter_answer, if the list has a filter.
   bool rests_on_claim = false;
   bool claims_arguments = false; ///< The TPM does not prove the command line of `arguments`.
-  /// What the host's image covers. It is null if that is everything.
+  /// The coverage of the host's image and approval, or null if it is complete.
   std::shared_ptr<const image_coverage> image_covers = {};
 };
 BOOST_DESCRIBE_STRUCT(boot_summary, (),
