@@ -178,7 +178,7 @@ private:
       const auto& front = queue_.front();
       const auto did = stream_.try_write(front.data() + written_, front.size() - written_);
       if (did.bytes == 0)
-        return blocked(did, "writing to");
+        return did.awaits ? blocked(did, "writing to") : write_failed(did);
       written_ += did.bytes;
       if (written_ < front.size())
         continue;
@@ -188,6 +188,18 @@ private:
     }
     if (closing_timeout_ && !std::exchange(is_lingering_, true))
       close_after_lingering();
+  }
+
+  /// Ends the stream. A TLS 1.3 server refuses our certificate with an alert and then resets the
+  /// connection, so the reason for a failed write may still be waiting to be read.
+  void write_failed(const transport::attempt& did) {
+    if (did.failed != asio::error::no_protocol_option) {
+      crypto::wiped_bytes first(1);
+      if (const auto got = stream_.try_read(first.data(), first.size());
+          got.failed == asio::error::no_protocol_option)
+        return blocked(got, "reading from");
+    }
+    blocked(did, "writing to");
   }
 
   /// Some servers judge our certificate after the handshake, and refuse it with an orderly close.

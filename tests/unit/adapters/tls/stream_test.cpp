@@ -7,6 +7,7 @@
 #include <future>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -235,6 +236,36 @@ TEST_F(tls_stream_test, close_is_the_last_event) {
   auto end = down.get_future();
   ASSERT_EQ(end.wait_for(20s), std::future_status::ready);
   EXPECT_EQ(end.get().code, errc::cancelled);
+}
+
+TEST_F(tls_stream_test, a_refusal_is_reported_even_if_the_reset_comes_before_the_first_write) {
+  const auto server = issue("kms", false, &ca_, {"localhost"});
+  const std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context(SSL_CTX_new(TLS_server_method()),
+                                                                  SSL_CTX_free);
+  SSL_CTX_use_certificate(context.get(), server.certificate.handle());
+  SSL_CTX_use_PrivateKey(context.get(), server.key.handle());
+  SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  asio::io_context io;
+  net::test::tcp::acceptor listener(io, {net::test::address("127.0.0.1"), 0});
+  auto options = to(listener.local_endpoint().port(), "127.0.0.1");
+  options.trusted_pem = {server.certificate.pem()};
+  std::promise<void> reset;
+  std::promise<error> end;
+  stream_events events;
+  events.connected = [&](const std::string&) { reset.get_future().wait(); };
+  events.closed = [&](error why, const std::string&) { end.set_value(std::move(why)); };
+  const auto client = connect(pool_, options, events);
+  client->write({1, 2, 3});
+  auto peer = listener.accept();
+  peer.set_option(asio::ip::tcp::no_delay(true));
+  peer.set_option(asio::socket_base::linger(true, 0));
+  const std::unique_ptr<SSL, decltype(&SSL_free)> session(SSL_new(context.get()), SSL_free);
+  SSL_set_fd(session.get(), peer.native_handle());
+  EXPECT_NE(SSL_accept(session.get()), 1);
+  peer.close();
+  reset.set_value();
+  const auto why = end.get_future().get();
+  EXPECT_EQ(why.check, client_not_trusted_check) << why.message;
 }
 
 TEST_F(tls_stream_test, peer_certificates_are_read_without_trust) {
