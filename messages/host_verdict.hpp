@@ -144,6 +144,8 @@ struct forget_host {
 struct members_changed {
   std::vector<std::uint64_t> ids;
 };
+/// Another node has audit records of this one that its own log lacks.
+struct node_rolled_back {};
 struct json_document {
   std::string text;
 };

@@ -39,6 +39,7 @@ using verifier_api = caf::typed_actor<
 /// writes files.
 using host_records_api =
     caf::typed_actor<caf::reacts_to<host_record_changed>, caf::reacts_to<members_changed>,
+                     caf::reacts_to<node_rolled_back>,
                      /// Erases record and evidence; no error if there are none.
                      caf::replies_to<forget_host>::with<json_document>,
                      /// errc::not_found where no evidence of the host is kept.

@@ -94,6 +94,7 @@
   X(custos::json_document)                                                                         \
   X(custos::host_record_changed)                                                                   \
   X(custos::forget_host)                                                                           \
+  X(custos::node_rolled_back)                                                                      \
   X(custos::members_changed)                                                                       \
   X(custos::link_frame)                                                                            \
   X(custos::posted_work)                                                                           \

@@ -55,6 +55,7 @@ result<copy_sender::position> copy_sender::ask_position(std::uint64_t through) c
     CUSTOS_TRY(const bool is_ours, passes_through(directory_, one.last, through));
     if (is_ours && one.problem.empty())
       return position{one.copy, out.next_copy, one.last};
+    out.has_other_chain = out.has_other_chain || (!is_ours && one.last.sequence != 0);
   }
   return out;
 }
@@ -63,6 +64,9 @@ result<std::uint64_t> copy_sender::send(std::uint64_t through) {
   auto at = std::exchange(position_, std::nullopt);
   if (!at || at->head.sequence >= through) {
     CUSTOS_TRY(at, ask_position(through));
+    if (!std::exchange(has_reported_loss_, at->has_other_chain) && at->has_other_chain &&
+        on_lost_records_)
+      on_lost_records_();
   }
   if (at->head.sequence < through) {
     CUSTOS_TRY(const auto run, read_run(directory_, at->head.sequence, through));
@@ -78,6 +82,7 @@ result<std::uint64_t> copy_sender::send(std::uint64_t through) {
     if (last.sequence < run.first.head.sequence || last.sequence > run.last.sequence)
       return make_error(errc::malformed, "the node acknowledged records that were not sent to it");
     at->head = last;
+    has_reported_loss_ = false;
   }
   position_ = at;
   return at->head.sequence;

@@ -24,8 +24,11 @@ public:
   /// Posts a body to /audit/v1/copies with this query, and returns the body of the answer.
   using post = std::function<result<std::string>(const std::string& query, std::string_view body)>;
 
-  copy_sender(std::filesystem::path directory, post to_node)
-      : directory_(std::move(directory)), post_(std::move(to_node)) {}
+  /// `on_lost_records` runs when the node has records that the log lacks, as after a rollback.
+  copy_sender(std::filesystem::path directory, post to_node,
+              std::function<void()> on_lost_records = {})
+      : directory_(std::move(directory)), post_(std::move(to_node)),
+        on_lost_records_(std::move(on_lost_records)) {}
 
   /// If there is nothing to send, it asks the node whether it still has its copy.
   result<std::uint64_t> send(std::uint64_t through) override;
@@ -35,11 +38,14 @@ private:
     std::uint32_t copy = 0; ///< This is 0 if no copy at the node belongs to our chain.
     std::uint32_t next_copy = 1;
     chain_head head;
+    bool has_other_chain = false; ///< The node has copies, and none belongs to our chain.
   };
   [[nodiscard]] result<position> ask_position(std::uint64_t through) const;
 
   std::filesystem::path directory_;
   post post_;
+  std::function<void()> on_lost_records_;
+  bool has_reported_loss_ = false;   ///< It is cleared when the node has a copy of our chain.
   std::optional<position> position_; ///< It is unknown at the start and after a failure.
 };
 

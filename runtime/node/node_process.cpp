@@ -151,6 +151,7 @@ result<void> node_process::prepare_audit_copies() {
       others.push_back({std::move(url), ca});
     return others;
   };
+  given.on_lost_records = [this] { caf::anon_send(host_records, node_rolled_back{}); };
   CUSTOS_TRY(audit_shipping, audit_shipper::create(options.audit, std::move(given)));
   return {};
 }

@@ -265,7 +265,8 @@ void audit_shipper::choose_keeper(lane& self) {
       return make_error(errc::unsupported, "that node keeps no copies yet; upgrade it");
     return answer;
   };
-  self.sender = std::make_unique<audit::copy_sender>(deps_.data_dir / "audit", std::move(post));
+  self.sender = std::make_unique<audit::copy_sender>(deps_.data_dir / "audit", std::move(post),
+                                                     deps_.on_lost_records);
 }
 
 result<void> audit_shipper::catch_up(lane& self) {

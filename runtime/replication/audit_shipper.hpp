@@ -32,6 +32,8 @@ public:
     std::function<http::tls_identity()> identity;
     /// Returns the nodes in order of preference.
     std::function<std::vector<audit_keeper_address>()> keepers;
+    /// Runs on a sender's thread when a node has records that the log lacks. It may be empty.
+    std::function<void()> on_lost_records;
   };
 
   /// Checks the options and reads their files; errors name the option. It sends nothing yet.

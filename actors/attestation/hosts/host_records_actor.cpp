@@ -58,12 +58,8 @@ public:
   records_self::behavior_type make_behavior() override {
     return {
         [this](const host_record_changed& change) { on_change(change); },
-        [this](const members_changed& now) {
-          lost_ = with_members(std::move(lost_), now.ids, deps_.now());
-          deps_.hosts->set_lost_until(lost_.until);
-          is_lost_unsaved_ = true;
-          flush();
-        },
+        [this](const members_changed& now) { set_lost(with_members(lost_, now.ids, deps_.now())); },
+        [this](const node_rolled_back&) { set_lost(after_rollback(lost_, deps_.now())); },
         [this](const forget_host& f) -> caf::result<json_document> {
           forget(f.host);
           return json_document{"{}"};
@@ -86,6 +82,13 @@ public:
 private:
   static std::string key_of(std::string_view prefix, std::string_view host) {
     return std::string(prefix).append(host);
+  }
+
+  void set_lost(lost_verdicts lost) {
+    lost_ = std::move(lost);
+    deps_.hosts->set_lost_until(lost_.until);
+    is_lost_unsaved_ = true;
+    flush();
   }
 
   void on_change(const host_record_changed& change) {

@@ -23,4 +23,9 @@ lost_verdicts with_members(lost_verdicts state, std::vector<std::uint64_t> membe
   return state;
 }
 
+lost_verdicts after_rollback(lost_verdicts state, std::int64_t now) {
+  state.until = now;
+  return state;
+}
+
 } // namespace custos::attestation

@@ -1,6 +1,7 @@
 #pragma once
 // When the cluster may last have lost verdicts. Each node keeps its own, so they go with a node
-// that is removed, with a store that is deleted, and with the last second before a crash. Pure.
+// that is removed or rolled back, with a store that is deleted, and with the last second before a
+// crash. Pure.
 
 #include <boost/describe/class.hpp>
 #include <cstdint>
@@ -24,5 +25,8 @@ lost_verdicts after_start(const std::optional<lost_verdicts>& stored, bool is_st
 /// Returns the state once the cluster has these members.
 lost_verdicts with_members(lost_verdicts state, std::vector<std::uint64_t> members,
                            std::int64_t now);
+
+/// Returns the state of a node that has learned that it was rolled back.
+lost_verdicts after_rollback(lost_verdicts state, std::int64_t now);
 
 } // namespace custos::attestation

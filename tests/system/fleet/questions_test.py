@@ -192,6 +192,25 @@ class SeveralNodes(WebSite):
         self.start_again(second)
         self.assert_boot_is_unknown_until_it_attests()
 
+    def test_a_boot_that_a_rolled_back_node_has_forgotten_is_unknown(self):
+        node = self.node_of_host()
+        folder = self.stack.nodes[node]["dir"]
+        snapshot = folder.with_name("snapshot")
+        self.stack.stop(node)
+        shutil.copytree(folder, snapshot)
+        self.start_again(node)
+        wait_for_next_second()
+        self.boot_into(self.host, *LAB)
+        self.approve("dell-2")
+        self.power_off(self.host)
+        self.assertEqual((self.node_of_host(), self.listed_kernel("dell-2")), (node, LAB[0]))
+        self.stack.stop(node)
+        shutil.rmtree(folder)
+        snapshot.rename(folder)
+        wait_for_next_second()
+        self.start_again(node)
+        self.assert_boot_is_unknown_until_it_attests()
+
     def test_a_new_machine_inherits_no_boot_from_a_node_that_missed_the_forget(self):
         self.boot_into(self.host, *LAB)
         self.approve("dell-2")

@@ -48,7 +48,8 @@ protected:
               if (std::exchange(loses_next_answer, false))
                 return make_error(errc::timeout, "the answer was lost");
               return document_of(copy_list{"n2", {stored}});
-            }};
+            },
+            [this] { ++reported_losses; }};
   }
 
   static void send_all(record_sender&& from, std::uint64_t through) {
@@ -123,6 +124,7 @@ protected:
   fs::path copies = folder.path / "copies";
   std::optional<copy_store> store{std::in_place, copies, small_limits()};
   bool loses_next_answer = false;
+  int reported_losses = 0;
   std::string collected;
 };
 
@@ -198,6 +200,17 @@ TEST_F(audit_copies_test, of_two_chains_with_one_name_stay_apart) {
   ASSERT_EQ(site.trails.size(), 2U);
   EXPECT_TRUE(site.trails.back().has_original);
   EXPECT_THAT(gaps_of(site), ElementsAre(HasSubstr("end: the original is not available")));
+}
+
+TEST_F(audit_copies_test, show_a_log_once_that_it_was_rolled_back) {
+  send_all(sender(), write(2));
+  fs::copy(folder.path / "log", folder.path / "snapshot");
+  send_all(sender(), write(5));
+  EXPECT_EQ(reported_losses, 0);
+  send_all(sender("snapshot"), write(1, "snapshot", "key.decrypt"));
+  EXPECT_EQ(reported_losses, 1);
+  send_all(sender("snapshot"), write(9, "snapshot"));
+  EXPECT_EQ(reported_losses, 1);
 }
 
 TEST_F(audit_copies_test, skip_a_damaged_record_and_name_the_gap) {
