@@ -53,13 +53,13 @@ bool has_authority(byte_view program, byte_view logged) {
 } // namespace
 
 result<shim_effect> effect_of_shim(byte_view program, const eventlog::parsed_log& log,
-                                   bool has_sbat_policy) {
+                                   bool has_sbat_policy, bool is_first) {
   CUSTOS_TRY(const auto sections, read_pe_sections(program));
   std::optional<std::array<std::string_view, 2>> dates;
   for (const auto& one : sections)
     if (!dates)
       dates = sbat_dates_in(one.content);
-  if (!dates)
+  if (!dates && !is_first)
     return shim_effect::none;
   auto out = shim_effect::none;
   for (const auto& e : log.events) {
@@ -69,10 +69,12 @@ result<shim_effect> effect_of_shim(byte_view program, const eventlog::parsed_log
     if (!variable || variable->name == "MokListTrusted")
       continue;
     if (variable->name != "SbatLevel") {
-      if (!has_authority(program, variable->data))
+      if (dates && !has_authority(program, variable->data))
         out = shim_effect::other_signer;
       continue;
     }
+    if (!dates)
+      return shim_effect::no_level;
     const auto logged = date_of_sbat_level(as_text(variable->data));
     if (dates->front() > logged)
       return shim_effect::newer_level;
@@ -87,9 +89,11 @@ result<shim_effect> effect_of_new_shim(const predicted_boot& next, const eventlo
   std::error_code unreadable;
   const bool has_policy =
       std::filesystem::exists(files.variables / sbat_policy_variable, unreadable);
+  std::size_t programs = 0;
   for (const auto& one : next.events) {
     if (one.pcr != programs_pcr || one.type != eventlog::event_type::efi_boot_services_application)
       continue;
+    ++programs;
     const auto is_same = [&](const eventlog::event& e) {
       return e.pcr == programs_pcr && std::ranges::equal(log.digest(e, predicted_bank), one.digest);
     };
@@ -99,7 +103,7 @@ result<shim_effect> effect_of_new_shim(const predicted_boot& next, const eventlo
     if (!std::filesystem::is_regular_file(file, unreadable))
       continue; // It is a kernel in /boot.
     CUSTOS_TRY(const auto program, read_whole(file, program_bytes_max));
-    CUSTOS_TRY(const auto effect, effect_of_shim(program, log, has_policy));
+    CUSTOS_TRY(const auto effect, effect_of_shim(program, log, has_policy, programs == 1));
     if (effect != shim_effect::none)
       return effect;
   }

@@ -127,6 +127,8 @@ std::optional<boot_finding> check_new_shim(const check_request& request, const s
   const auto why = !effect ? "a new boot loader cannot be read: " + effect.failure().message
                    : *effect == shim_effect::newer_level
                        ? "the new shim applies a newer SbatLevel, which changes PCR 7"
+                   : *effect == shim_effect::no_level
+                       ? "a program without an SbatLevel has replaced shim, so PCR 7 may change"
                    : *effect == shim_effect::optional_level
                        ? "the new shim may apply a newer SbatLevel, which would change PCR 7"
                        : "the new shim lacks a certificate that has verified the running boot, so "

@@ -22,14 +22,15 @@ bytes shim(const std::string& automatic, const std::string& latest, const std::s
   return test::unsigned_program({{".text", vendor}, {"/4", section}});
 }
 
-shim_effect effect(const bytes& program, bool has_policy = false) {
+shim_effect effect(const bytes& program, bool has_policy = false, bool is_first = false) {
   test::event_log written;
   const std::array<std::uint8_t, 16> guid{};
   for (const auto& [name, data] : {std::pair{"SbatLevel", level("2024010900")},
                                    std::pair{"MokListRT", std::string(16, 'o') + certificate}})
     written.add(7, eventlog::event_type::efi_variable_authority,
                 eventlog::make_uefi_variable(guid, name, as_bytes(data)), bytes(32, 1));
-  return effect_of_shim(program, eventlog::parse(written.octets()).value(), has_policy).value();
+  return effect_of_shim(program, eventlog::parse(written.octets()).value(), has_policy, is_first)
+      .value();
 }
 
 } // namespace
@@ -45,6 +46,12 @@ TEST(next_shim, changes_pcr_7_with_a_newer_level_or_another_certificate) {
   EXPECT_EQ(effect(shim("2024010900", "2025021800", certificate), true),
             shim_effect::optional_level);
   EXPECT_EQ(effect(shim("2024010900", "2024010900", "another")), shim_effect::other_signer);
+}
+
+TEST(next_shim, changes_pcr_7_if_another_program_takes_its_place) {
+  EXPECT_EQ(effect(test::unsigned_program({{".text", "GRUB"}}), false, true),
+            shim_effect::no_level);
+  EXPECT_EQ(effect(shim("2024010900", "2024010900", certificate), false, true), shim_effect::none);
 }
 
 } // namespace custos::bootloader::next_shim_tests
