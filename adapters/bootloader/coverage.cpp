@@ -10,12 +10,12 @@
 namespace custos::bootloader {
 
 namespace {
-constexpr std::uint32_t stub_arguments_pcr = 12;
+constexpr std::uint32_t outside_arguments_pcr = 12;
 }
 
 bool shows_software(std::uint32_t pcr) {
   return pcr == programs_pcr || pcr == commands_pcr || pcr == files_pcr || pcr == sections_pcr ||
-         pcr == stub_arguments_pcr;
+         pcr == outside_arguments_pcr;
 }
 
 std::string boot_coverage::missing() const {
@@ -53,7 +53,7 @@ boot_coverage coverage_of(std::span<const predicted_event> events) {
   // A third program follows shim and its boot loader, which may start it without a name.
   out.kernel = has_files || is_unified || programs("linu") != 0 || programs("") >= 3;
   out.arguments = is_unified || count(commands_pcr, type::ipl) != 0 ||
-                  count(stub_arguments_pcr, type::ipl) != 0 ||
+                  count(outside_arguments_pcr, type::ipl) != 0 ||
                   count(files_pcr, type::event_tag, "loadoptions") != 0;
   out.initrd = has_files || is_unified || count(files_pcr, type::event_tag, "initrd") != 0;
   return out;

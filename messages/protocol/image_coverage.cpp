@@ -2,12 +2,21 @@
 
 #include "adapters/bootloader/coverage.hpp"
 #include "messages/protocol/attestation/boot_facts.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 
 namespace custos::protocol {
 
 namespace {
+
+/// The PCRs in which boot loaders measure each part.
+constexpr std::uint32_t initrd_pcrs =
+    1U << attestation::files_pcr | 1U << attestation::sections_pcr;
+constexpr std::uint32_t kernel_pcrs = initrd_pcrs | 1U << attestation::programs_pcr;
+constexpr std::uint32_t argument_pcrs = 1U << attestation::commands_pcr |
+                                        1U << attestation::sections_pcr |
+                                        1U << attestation::outside_arguments_pcr;
 
 /// Returns whether the policy demands a value that only some measurement can give.
 bool demands_used_value(const pcr_policy& policy) {
@@ -33,21 +42,21 @@ image_coverage coverage_of_image(const base_image& image) {
   bool checks_loader = false;
   for (const auto& policy : image.pcrs) {
     by_value |= demands_used_value(policy) ? 1U << policy.pcr : 0;
-    checks_loader = checks_loader || (policy.pcr == 4 && policy.form != pcr_form::ignored);
+    checks_loader = checks_loader ||
+                    (policy.pcr == attestation::programs_pcr && policy.form != pcr_form::ignored);
     if (policy.form != pcr_form::ignored && bootloader::shows_software(policy.pcr))
       for (const auto& e : policy.events)
         events.push_back({policy.pcr, e.type, {}, e.hint});
   }
   const auto covered = bootloader::coverage_of(events);
-  const auto answer = [by_value, checks_loader](bool is_covered,
-                                                std::initializer_list<std::uint32_t> pcrs) {
-    const auto has_value = [by_value](std::uint32_t pcr) { return (by_value >> pcr & 1U) != 0; };
+  const auto answer = [by_value, checks_loader](bool is_covered, std::uint32_t pcrs) {
     if (is_covered) // Another boot loader could make the same measurements, and start anything.
       return checks_loader ? "yes" : "unknown";
-    return std::ranges::any_of(pcrs, has_value) ? "unknown" : "no";
+    return (by_value & pcrs) != 0 ? "unknown" : "no";
   };
-  return {answer(covered.kernel, {4, 9, 11}), answer(covered.arguments, {8, 9, 11, 12}),
-          answer(covered.initrd, {9, 11})};
+  return {answer(covered.kernel, kernel_pcrs),
+          answer(covered.arguments, argument_pcrs | initrd_pcrs),
+          answer(covered.initrd, initrd_pcrs)};
 }
 
 image_coverage coverage_of_own_boot(image_coverage of_image, const boot_facts& boot) {
@@ -68,14 +77,12 @@ image_coverage coverage_of_own_boot(image_coverage of_image, const boot_facts& b
       answer = (boot.unlogged & pcrs) != 0 ? "unknown" : "no";
   };
   // A unified kernel image has all three parts, and a boot that measures its files needs no initrd.
-  constexpr std::uint32_t files = 1U << 9U;
-  constexpr std::uint32_t sections = 1U << 11U;
-  constexpr std::uint32_t grub = 1U << 8U | files;
-  constexpr std::uint32_t arguments = 1U << 8U | sections | 1U << 12U;
-  limit(of_image.kernel, has_kernel || (used & sections) != 0 || (used & grub) == grub,
-        1U << 4U | files | sections);
-  limit(of_image.arguments, has_arguments || (used & arguments) != 0, arguments);
-  limit(of_image.initrd, has_initrd || (used & (files | sections)) != 0, files | sections);
+  constexpr std::uint32_t grub = 1U << attestation::commands_pcr | 1U << attestation::files_pcr;
+  limit(of_image.kernel,
+        has_kernel || attestation::has(used, attestation::sections_pcr) || (used & grub) == grub,
+        kernel_pcrs);
+  limit(of_image.arguments, has_arguments || (used & argument_pcrs) != 0, argument_pcrs);
+  limit(of_image.initrd, has_initrd || (used & initrd_pcrs) != 0, initrd_pcrs);
   return of_image;
 }
 

@@ -29,7 +29,9 @@ last_backup::last_backup(const std::string& data_dir)
       at_(read_backup_time(file_)), stored_at_(read_backup_time(stored_file_)) {}
 
 std::optional<protocol::backup_night> last_backup::unreported_night() const {
-  const auto text = files::read_octet_file(night_file_, 8 * protocol::night_problem_bytes_max);
+  // JSON needs up to six bytes for each one of the problem.
+  constexpr std::size_t night_file_bytes_max = 8 * protocol::night_problem_bytes_max;
+  const auto text = files::read_octet_file(night_file_, night_file_bytes_max);
   const auto document = text ? json::parsed_object(*text) : std::nullopt;
   if (!document)
     return std::nullopt;

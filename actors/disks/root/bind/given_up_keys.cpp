@@ -91,7 +91,7 @@ void give_up_key(const host::agent_address& agent, const folders& in, const std:
   if (const auto sent = send_given_up(agent, key); !sent)
     say("the register of keys still lists the unused key, which `custos key forget` removes: " +
         sent.failure().message);
-  else if (!remembered)
+  if (!remembered)
     say("a restore of the servers would list the unused key again: " +
         remembered.failure().message);
 }
