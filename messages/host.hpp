@@ -214,8 +214,10 @@ struct rewrap_status {
   std::uint64_t rewrapped = 0; ///< since this host was set up
   std::uint64_t failed = 0;    ///< files that could not be read, opened or replaced
   std::vector<rewrap_problem> problems;
-  std::string error;          ///< why the last check could not be made; empty if it could
-  std::int64_t rekey = 0;     ///< The latest rekey that the host knows of.
+  std::string error;      ///< why the last check could not be made; empty if it could
+  std::int64_t rekey = 0; ///< The latest rekey that the host knows of.
+  /// The primary keys of the pending files, except those that a node has refused for good.
+  std::vector<std::string> unmoved_keys;
   bool has_old_files = false; ///< No check since that rekey has found all files moved.
 };
 

@@ -126,7 +126,7 @@ std::string retirement_advice(const retire_arguments& a, const std::string& key,
   return out;
 }
 
-/// Returns the keys to judge for --key. Fails if it names no key, because nobody needs such a key.
+/// Returns the keys to judge for --key. Fails if it cannot be an id of a native provider.
 result<std::vector<std::string>> named_keys(session& s, const retire_arguments& a,
                                             const std::vector<keyprovider::node_uses>& nodes) {
   if (auto meant = keyprovider::keys_meant_by(nodes, a.key); !meant.empty())
@@ -136,6 +136,10 @@ result<std::vector<std::string>> named_keys(session& s, const retire_arguments& 
     const auto native = current_keys(s, a.provider);
     if (native && std::ranges::count(*native, a.key) != 0)
       return out;
+    if (native && !native->empty() && native->front().size() == a.key.size()) {
+      s.warn(a.provider + " has no primary key " + a.key + ". It may have been retired already");
+      return out;
+    }
     if (native)
       return field_error(errc::not_found, "--key",
                          a.provider + " has no primary key " + a.key +

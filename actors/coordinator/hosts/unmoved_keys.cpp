@@ -4,6 +4,8 @@
 #include "actors/coordinator/inventory/member_documents.hpp"
 #include "messages/protocol/host_report.hpp"
 
+#include <algorithm>
+
 namespace custos::coordinator {
 
 namespace {
@@ -13,10 +15,11 @@ void add_unmoved_keys(const boost::json::object& statuses, const std::string& pr
   for (const auto& [host, answer] : statuses) {
     const auto report = protocol::decode<protocol::host_report>(json::object_of(
         json::object_in(answer), protocol::name_of<&protocol::member_status::status>));
-    if (!report.rewrap || report.rewrap->pending == 0 || !report.held_keys)
+    if (!report.rewrap || !report.held_keys)
       continue;
     for (const auto& key : *report.held_keys)
-      if (key.provider == provider)
+      if (key.provider == provider &&
+          std::ranges::count(report.rewrap->unmoved_keys, key.primary_key) != 0)
         to.emplace(key.primary_key, host);
   }
 }

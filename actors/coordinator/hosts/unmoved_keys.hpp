@@ -6,7 +6,8 @@
 namespace custos::coordinator {
 
 /// Returns a host for each primary key of the provider under which hosts report files that they
-/// have yet to rewrap. For a large fleet it uses the hosts' last answers.
+/// have yet to rewrap. Keys that the nodes refuse do not count. For a large fleet it uses the
+/// hosts' last answers.
 later<boost::json::object> unmoved_keys(const rooms& in, std::string provider);
 
 } // namespace custos::coordinator

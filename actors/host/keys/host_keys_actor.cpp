@@ -243,6 +243,7 @@ private:
       status_.last_check = now;
     status_.files = round.files();
     status_.pending = round.pending();
+    status_.unmoved_keys = round.unmoved_keys();
     status_.failed = round.problems().size();
     status_.problems = round.problems();
     if (status_.problems.size() > rewrap_problems_max)

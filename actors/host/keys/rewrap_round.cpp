@@ -1,5 +1,6 @@
 #include "actors/host/keys/rewrap_round.hpp"
 
+#include "actors/host/keys/kept_key.hpp"
 #include "messages/subjects.hpp"
 
 namespace custos::host {
@@ -35,6 +36,7 @@ void rewrap_round::plan(const std::map<std::string, rewrap_target>& targets) {
         (file.has_owner || !target.has_owner))
       continue;
     ++pending_;
+    ++unmoved_[file.primary_key_id];
     auto& b = open[file.provider];
     auto& size = sizes[file.provider];
     const auto more = file.ciphertext.size() + file.context.size();
@@ -73,8 +75,11 @@ void rewrap_round::answered(std::string_view body) {
 
 void rewrap_round::settle(const ciphertext_file& file,
                           const std::variant<rewrapped_key, error>& told) {
-  if (const auto* const failed = std::get_if<error>(&told))
+  if (const auto* const failed = std::get_if<error>(&told)) {
+    if (is_dead_key(*failed))
+      --unmoved_[file.primary_key_id];
     return problem(file.path, *failed);
+  }
   const auto& fresh = std::get<rewrapped_key>(told);
   // A node that does not know of the new primary key yet: the next round asks again.
   if (!fresh.changed)
@@ -84,6 +89,15 @@ void rewrap_round::settle(const ciphertext_file& file,
   replaced_.push_back({file.provider, file.context, file.ciphertext, fresh.ciphertext});
   ++rewrapped_;
   --pending_;
+  --unmoved_[file.primary_key_id];
+}
+
+std::vector<std::string> rewrap_round::unmoved_keys() const {
+  std::vector<std::string> out;
+  for (const auto& [key, files] : unmoved_)
+    if (files != 0 && out.size() < rewrap_problems_max)
+      out.push_back(key);
+  return out;
 }
 
 } // namespace custos::host

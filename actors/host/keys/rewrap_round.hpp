@@ -40,6 +40,8 @@ public:
   [[nodiscard]] std::size_t pending() const { return pending_; }
   [[nodiscard]] std::size_t rewrapped() const { return rewrapped_; }
   [[nodiscard]] const std::vector<rewrap_problem>& problems() const { return problems_; }
+  /// Returns the primary keys of the pending files, except those that a node has refused for good.
+  [[nodiscard]] std::vector<std::string> unmoved_keys() const;
 
   /// Returns the replacements since the last call.
   std::vector<ciphertext_replaced> take_replaced() { return std::exchange(replaced_, {}); }
@@ -53,6 +55,7 @@ private:
   std::vector<rewrap_problem> problems_;
   std::size_t files_ = 0;
   std::size_t pending_ = 0;
+  std::map<std::string, std::size_t> unmoved_; ///< Counts files by their primary key.
   std::size_t rewrapped_ = 0;
   std::vector<ciphertext_replaced> replaced_;
 };

@@ -106,6 +106,7 @@ TEST_F(rewrap_round_test, keeps_going_when_one_key_is_refused) {
   EXPECT_THAT(round.problems()[0].message, HasSubstr("it does not decrypt"));
   EXPECT_EQ(read_ciphertext_file(bad)->ciphertext, before);
   EXPECT_EQ(read_ciphertext_file(good)->ciphertext, fresh);
+  EXPECT_THAT(round.unmoved_keys(), ::testing::IsEmpty());
 }
 
 TEST_F(rewrap_round_test, writes_nothing_that_it_did_not_ask_for) {
@@ -116,6 +117,7 @@ TEST_F(rewrap_round_test, writes_nothing_that_it_did_not_ask_for) {
   EXPECT_EQ(round.problems().size(), 1U);
   EXPECT_EQ(round.rewrapped(), 0U);
   EXPECT_EQ(read_ciphertext_file(path)->ciphertext, before);
+  EXPECT_THAT(round.unmoved_keys(), ::testing::ElementsAre("key-1"));
 }
 
 TEST_F(rewrap_round_test, counts_an_answer_that_is_none_for_each_file) {
