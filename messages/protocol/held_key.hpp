@@ -1,6 +1,6 @@
 #pragma once
-// The primary keys that a host's files and volumes need, as the host reports them. A restore takes
-// the register back in time, so only the hosts can show what the site has lost.
+// The keys of a host's files and volumes, as the host reports them. A restore takes the register
+// back in time, so only the hosts can show which keys the site has lost or would refuse.
 
 #include "messages/protocol/document.hpp"
 
@@ -8,13 +8,33 @@
 
 namespace custos::protocol {
 
+/// What the gate decides on when it opens a ciphertext. Most keys of a host are equal in this.
 struct held_key {
   std::string provider, primary_key;
+  std::string owner = {};   ///< As in register_entry::owner_id.
+  std::string context = {}; ///< base64url. Only the key of a virtual machine has it.
+  bool is_root = false;
+  bool is_local = false; ///< A node needs the primary key itself to open it.
   friend auto operator<=>(const held_key&, const held_key&) = default;
 };
-BOOST_DESCRIBE_STRUCT(held_key, (), (provider, primary_key))
+BOOST_DESCRIBE_STRUCT(held_key, (), (provider, primary_key, owner, context, is_root, is_local))
+inline bool keeps_empty(const held_key& key, const void* member) {
+  return member == &key.provider || member == &key.primary_key;
+}
 
-/// The hosts of a cluster that hold one such key.
+struct host_holding {
+  std::string host;
+  std::vector<held_key> keys;
+};
+BOOST_DESCRIBE_STRUCT(host_holding, (), (host, keys))
+
+/// The request of POST /keys/v1/admin/held-keys.
+struct host_holdings {
+  std::vector<host_holding> hosts;
+};
+BOOST_DESCRIBE_STRUCT(host_holdings, (), (hosts))
+
+/// The hosts of a cluster that hold keys under one primary key.
 struct key_holders {
   held_key key;
   std::int64_t count = 0;

@@ -11,7 +11,7 @@ namespace custos {
 BOOST_DESCRIBE_STRUCT(rewrap_problem, (), (file, message))
 BOOST_DESCRIBE_STRUCT(rewrap_status, (),
                       (files, pending, failed, rewrapped, last_check, last_rewrap, next_check,
-                       problems, error))
+                       problems, error, unmoved_keys))
 
 } // namespace custos
 
@@ -80,12 +80,13 @@ struct host_report {
   std::optional<std::vector<reported_volume>> volumes = {};
   std::optional<std::string> tpm_fingerprint = {};     ///< As from short_fingerprint().
   std::optional<std::vector<held_key>> held_keys = {}; ///< At most reported_volumes_max.
+  std::optional<std::int64_t> unreadable_key_files = {};
 };
 BOOST_DESCRIBE_STRUCT(host_report, (),
                       (host, state, image, token_expires, last_attested, next_attempt,
                        services_revision, services_fingerprint, error, check, retryable, ak_name,
                        notice, pcr, event, boot, boot_check, rewrap, rekey, cause, model, volumes,
-                       tpm_fingerprint, held_keys))
+                       tpm_fingerprint, held_keys, unreadable_key_files))
 
 /// Returns the report of a status, without `boot_check`, `rewrap` and `rekey`.
 host_report report_of(const host_status& s);

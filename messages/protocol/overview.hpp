@@ -49,16 +49,18 @@ struct authority_overview {
   std::optional<bool> is_rekeying;
   std::optional<std::string> rekey_unknown; ///< The reason, if no node has reported on the rekey.
   std::optional<std::vector<std::string>> not_in_backup; ///< As in cluster_report.
+  std::optional<std::vector<lockout>> held_keys_locked;  ///< By the keys that hosts report.
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
                       (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
                        strict_changes, key_providers_unknown, locked_out, locked_out_unknown,
                        unmatched, last_stored_backup, refused_keys, is_rekeying, rekey_unknown,
-                       not_in_backup))
+                       not_in_backup, held_keys_locked))
 
 /// In `examples`, the results of boot checks have this prefix, and states have none.
 inline constexpr std::string_view boot_examples_prefix = "boot-";
 inline constexpr const char* unapproved_examples = "boot-not-approved";
+inline constexpr const char* unreadable_key_examples = "key-files-unreadable";
 
 struct trusted_overview {
   std::string cluster;
@@ -67,9 +69,12 @@ struct trusted_overview {
   std::optional<std::int64_t> unapproved_boots = {}; ///< Counts announced boots without approval.
   std::optional<boost::json::object> examples = {};  ///< Lists the first hosts of each count.
   std::optional<std::vector<key_holders>> held_keys = {}; ///< Only attested hosts count.
+  std::optional<bool> omits_held_keys = {};               ///< A list of keys has reached its limit.
+  std::optional<std::int64_t> unreadable_keys = {}; ///< Counts hosts with unreadable key files.
 };
 BOOST_DESCRIBE_STRUCT(trusted_overview, (),
-                      (cluster, hosts, comes_back, unapproved_boots, examples, held_keys))
+                      (cluster, hosts, comes_back, unapproved_boots, examples, held_keys,
+                       omits_held_keys, unreadable_keys))
 
 struct daily_backups_overview {
   bool are_on = false;

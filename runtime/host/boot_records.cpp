@@ -4,6 +4,7 @@
 #include "messages/protocol/host_report.hpp"
 #include "runtime/program/log.hpp"
 
+#include "messages/protocol/checked_document.hpp"
 #include <boost/json.hpp>
 #include <cstdlib>
 
@@ -96,10 +97,9 @@ result<void> boot_records::set_volumes(json::object& report) {
     bj::array held;
     for (const auto& item : items) {
       CUSTOS_TRY(auto one, item.as_object());
-      protocol::held_key key;
-      CUSTOS_TRY(key.provider, one.string("provider", boot_problem_bytes_max));
-      CUSTOS_TRY(key.primary_key, one.string("primary_key", boot_problem_bytes_max));
-      held.emplace_back(protocol::encode(key));
+      CUSTOS_TRY(auto key, protocol::checked<protocol::held_key>(
+                               std::move(one), {.text_bytes_max = boot_problem_bytes_max}));
+      held.emplace_back(std::move(key));
     }
     value["held_keys"] = std::move(held);
   }

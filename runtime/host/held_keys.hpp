@@ -1,5 +1,5 @@
 #pragma once
-// Finds the primary keys that the host's ciphertext files need. Thread-safe.
+// Finds the keys in the host's ciphertext files. Thread-safe.
 
 #include "messages/protocol/held_key.hpp"
 
@@ -11,18 +11,20 @@ namespace custos::runtime {
 
 class held_file_keys {
 public:
-  explicit held_file_keys(std::vector<std::string> places) : places_(std::move(places)) {}
-
-  /// Returns the keys of the files that can be read; the rewrap reports the others. With over 100
-  /// files, the answer may be five minutes old. `now` is the Unix time.
-  std::set<protocol::held_key> read(std::int64_t now);
-
-private:
   struct scan {
     std::int64_t at = 0;
     std::size_t files = 0;
     std::set<protocol::held_key> keys;
+    std::int64_t unreadable = 0; ///< Counts files and folders.
   };
+
+  explicit held_file_keys(std::vector<std::string> places) : places_(std::move(places)) {}
+
+  /// Reads the files. With over 100 of them, the answer may be five minutes old. `now` is the Unix
+  /// time.
+  scan read(std::int64_t now);
+
+private:
   const std::vector<std::string> places_;
   std::atomic<std::shared_ptr<const scan>> last_;
 };

@@ -67,7 +67,10 @@ void local_api::status(bool attest_first, std::function<void(result<bj::object>)
     report.model = machine_model();
     if (auto volumes = open_volumes(); !volumes.empty())
       report.volumes = std::move(volumes);
-    auto held = held_ ? held_->read(std::time(nullptr)) : std::set<protocol::held_key>();
+    auto files = held_ ? held_->read(std::time(nullptr)) : held_file_keys::scan();
+    if (files.unreadable != 0)
+      report.unreadable_key_files = files.unreadable;
+    auto& held = files.keys;
     if (boots_)
       held.merge(boots_->keys_of_volumes());
     if (!held.empty()) {

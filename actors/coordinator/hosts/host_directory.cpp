@@ -159,9 +159,11 @@ std::vector<listed_host> host_directory::states_of(const std::string& cluster,
     if (!has_status)
       continue;
     host.boot_check = boot_report_of(statuses, host);
-    if (auto held = protocol::member_in<&protocol::host_report::held_keys>(
-            json::object_of(told, name_of<&protocol::member_status::status>)))
+    const auto& report = json::object_of(told, name_of<&protocol::member_status::status>);
+    if (auto held = protocol::member_in<&protocol::host_report::held_keys>(report))
       host.held_keys = *std::move(held);
+    host.has_unreadable_keys =
+        report.contains(name_of<&protocol::host_report::unreadable_key_files>);
   }
   if (!disputed.empty())
     start(ask_to_attest(std::move(disputed)));

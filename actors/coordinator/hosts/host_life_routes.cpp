@@ -216,34 +216,15 @@ later<void> add_provider_health(cluster_nodes nodes, std::string provider, bj::o
   }
 }
 
-/// Withdraws a yes if the host reports a file or a volume under a primary key that the provider
-/// lacks, or if the provider cannot be read.
-later<void> add_stranded_key(const cluster_nodes& nodes, std::string provider,
-                             const protocol::host_report& report, bj::object& answer) {
-  if (!report.held_keys || answer.contains("refused_key"))
-    co_return;
-  const auto stored = co_await nodes.read("key-providers", provider);
-  if (!stored) {
-    answer.emplace("provider_health", "unknown");
-    if (json::text_of(answer, "opens_its_keys") == "yes")
-      answer["opens_its_keys"] = "unknown";
-    co_return;
-  }
-  const auto native = cluster::decode_object<key_provider>(*stored).primary_keys;
-  for (const auto& held : *report.held_keys)
-    if (held.provider == provider && !native.empty() &&
-        std::ranges::count(native, held.primary_key, &native_key::id) == 0) {
-      answer["refused_key"] = protocol::encode(protocol::key_refusals{
-          provider, held.primary_key, "the provider has no primary key " + held.primary_key});
-      answer["opens_its_keys"] = "no";
-    }
-}
-
 /// As the node says that judged the host last. A host that has no token knows best why: nodes do
 /// not put on record what was refused before the host's key had proved whose it is.
 async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
   const auto path = provider_admin_path(c.at("provider"), "hosts/" + c.at("host") + "/explain");
-  const auto said = co_await c.nodes.ask_all({"POST", path, "{}"});
+  const auto status = co_await own_word(in, c, c.at("host"));
+  const protocol::host_holding holding{
+      c.at("host"), status.held_keys.value_or(std::vector<protocol::held_key>())};
+  http::call post("POST", path, bj::serialize(protocol::encode(holding)));
+  const auto said = co_await c.nodes.ask_all(std::move(post));
   bj::object newest;
   for (const auto& o : said)
     if (auto answer = answered_object(o))
@@ -254,8 +235,6 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
   add_key_answer(newest, said);
   if (json::is_true(newest, "gets_keys"))
     co_await add_provider_health(c.nodes, c.at("provider"), newest);
-  const auto status = co_await own_word(in, c, c.at("host"));
-  co_await add_stranded_key(c.nodes, c.at("provider"), status, newest);
   // A node loses its newest verdicts in a crash.
   if (may_attest && status.state == "attested" && shows_failed_attestation(newest)) {
     CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));

@@ -18,6 +18,7 @@ struct listed_host : host_state {
   std::string authority; ///< the trust authority cluster that judged it; empty: none did
   std::optional<protocol::reported_check> boot_check = {};
   std::vector<protocol::held_key> held_keys = {}; ///< They are not in the pages of a list.
+  bool has_unreadable_keys = false;               ///< Nor is this.
 };
 /// Reads a host of a page.
 listed_host listed_host_of(const boost::json::object& from);

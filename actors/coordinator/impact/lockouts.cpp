@@ -39,6 +39,7 @@ std::vector<protocol::key_refusals> joined_refusals(const node_effects& nodes) {
 later<judged_cluster> read_judged_cluster(cluster_nodes nodes, bool with_verdicts,
                                           bool with_lockouts) {
   judged_cluster out;
+  out.nodes = nodes;
   std::vector<later<bool>> work;
   if (with_verdicts)
     work.push_back(store_in(out.verdicts, all_judged_hosts(nodes)));
@@ -70,6 +71,7 @@ void add_lockouts(protocol::authority_overview& to, const judged_cluster& from) 
   add_failures(reasons, *from.lockouts);
   if (!reasons.empty())
     to.locked_out_unknown = std::move(reasons);
+  add_locked_holders(to, from.holders);
 }
 
 } // namespace custos::coordinator

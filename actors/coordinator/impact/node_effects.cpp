@@ -44,6 +44,7 @@ async<protocol::effects_page> effects_at(cluster_nodes node, http::call first) {
       out.unjudged = std::move(page.unjudged);
       out.key_holders = std::move(page.key_holders);
       out.bound = page.bound;
+      out.lost_until = page.lost_until;
       out.refused_keys = std::move(page.refused_keys);
     }
     if (page.next.empty())

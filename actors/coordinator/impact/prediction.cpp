@@ -3,7 +3,6 @@
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/impact/node_effects.hpp"
-#include "actors/coordinator/servers/node_removals.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "messages/configuration/editable.hpp"
@@ -87,6 +86,17 @@ void add_keys_and_dependents(protocol::change_impact& out, const node_effects& e
   }
   for (const auto host : image_users)
     out.image_users.add(std::string(host));
+}
+
+/// Returns the time before which the cluster may have lost verdicts, or 0 if it has lost none
+/// within a day. A host that has not attested again by then is off.
+std::int64_t recent_loss(const node_effects& effects, std::int64_t now) {
+  constexpr std::int64_t loss_doubt_s = 24L * 3600;
+  std::int64_t out = 0;
+  for (const auto& page : effects)
+    if (page)
+      out = std::max(out, page->lost_until.value_or(0));
+  return std::abs(now - out) < loss_doubt_s ? out : 0;
 }
 
 /// Returns whether the answers are complete and equal, so that it does not matter whose verdict is
@@ -201,11 +211,12 @@ async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object ch
   const auto& ports = nodes.calls().ports();
   const auto asked = nodes_for_prediction(nodes, patience);
   http::call post("POST", "/keys/v1/admin/impact", bj::serialize(changes));
-  CUSTOS_CO_TRY(const auto removal,
-                recent_node_removal(ports, nodes.all().empty() ? "" : nodes.all().front().cluster));
-  if (removal != 0)
-    post.url += "?since=" + std::to_string(removal);
-  auto effects = co_await read_effects(asked, std::move(post));
+  auto effects = co_await read_effects(asked, post);
+  const auto lost_until = recent_loss(effects, ports.now());
+  if (lost_until != 0) {
+    post.url += "?since=" + std::to_string(lost_until);
+    effects = co_await read_effects(asked, std::move(post));
+  }
   all_verdicts verdicts;
   if (!nodes_agree(effects))
     verdicts = co_await all_judged_hosts(asked);
@@ -230,7 +241,7 @@ async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object ch
   for (const auto& node : nodes.all())
     if (!member_named(asked.all(), node.id))
       out.unknown.push_back(node.id + ": it does not answer");
-  std::erase_if(verdicts.hosts, [removal](const auto& row) { return row.at < removal; });
+  std::erase_if(verdicts.hosts, [lost_until](const auto& row) { return row.at < lost_until; });
   out.unjudged = count_unjudged(effects, verdicts.hosts);
   if (out.unjudged > 0)
     out.unknown.push_back("the effect on " + hosts_counted(out.unjudged, "bound host") +

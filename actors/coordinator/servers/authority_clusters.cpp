@@ -8,7 +8,6 @@
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/inventory/audit_details.hpp"
-#include "actors/coordinator/servers/node_removals.hpp"
 #include "messages/causes.hpp"
 
 #include <algorithm>
@@ -216,8 +215,6 @@ void authority_clusters::follow(const std::string& cluster, const member_changes
     apply(ports_.known->add_member(m));
   for (const auto& m : changes.moved)
     apply(ports_.known->change_member(m));
-  if (!changes.removed.empty())
-    apply(record_node_removal(ports_, cluster));
   for (const auto& m : changes.removed)
     apply(ports_.known->remove_member(cluster, m.id));
   ports_.audit({"coordinator", "", "custos:Members.follow", cluster,

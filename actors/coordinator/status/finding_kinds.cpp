@@ -96,6 +96,10 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
     {"keys-stranded", severity::warning, passes, "Key access", own,
      "Files or volumes of {hosts} need the primary key {detail} of {provider}, which the site does "
      "not have."},
+    {"held-keys-locked", severity::warning, passes, "Key access", own,
+     "Files or volumes of {hosts} have keys of {provider} that the nodes would refuse."},
+    {"key-files-unreadable", severity::warning, passes, "Key files", own,
+     "A key file is damaged or cannot be read on {hosts}. The next command names it there."},
     {"key-access-unknown", severity::unknown, passes, "Key access", own,
      "It is unknown whether all hosts can open their keys: {detail}", "unknown: {detail}"},
     {"keys-lost", severity::warning, passes, "Lost keys", own,

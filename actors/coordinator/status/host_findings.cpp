@@ -24,6 +24,8 @@ public:
               json::number_of(boots, answer));
       count(cluster, "boot-not-approved", protocol::unapproved_examples,
             cluster.unapproved_boots.value_or(0));
+      count(cluster, "key-files-unreadable", protocol::unreadable_key_examples,
+            cluster.unreadable_keys.value_or(0));
     }
   }
 
@@ -92,6 +94,7 @@ void judge_fleet(const protocol::overview& site, site_findings& out) {
   for (const auto* const code : {"boot-fails", "initramfs-stale", "boot-unknown"})
     hosts.report(code, "custos host list --boot-problems", out);
   hosts.report("boot-not-approved", "custos host approve --all --dry-run", out);
+  hosts.report("key-files-unreadable", "custos-host rewrap", out);
   if (site.unlisted_refused)
     out.push_back({.code = "strangers-refused",
                    .count = *site.unlisted_refused,

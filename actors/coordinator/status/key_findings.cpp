@@ -46,6 +46,9 @@ public:
       added.at = one.at;
       concern(added, one.hosts);
     }
+    for (const auto& one : cluster_.held_keys_locked.value_or(std::vector<protocol::lockout>()))
+      if (!has_access_finding(one.provider))
+        concern(add("held-keys-locked", one.provider, "", why(one.provider, one.hosts)), one.hosts);
     if (const auto& reasons = cluster_.locked_out_unknown; reasons && !reasons->empty())
       add("key-access-unknown", "",
           reasons->front() + (reasons->size() > 1 ? ", and other nodes" : ""),
@@ -55,6 +58,13 @@ public:
   }
 
 private:
+  [[nodiscard]] bool has_access_finding(const std::string& provider) const {
+    return std::ranges::any_of(out_, [&](const protocol::finding& one) {
+      return one.code == "keys-locked" && one.cluster == cluster_.cluster &&
+             one.provider == provider;
+    });
+  }
+
   static std::string key_list(const std::string& provider) {
     return "custos key list --provider " + text::shell_word(provider);
   }
@@ -164,6 +174,11 @@ void judge_keys(const protocol::overview& site, site_findings& out) {
     judge.judge_access();
   }
   judge_held_keys(site, out);
+  if (std::ranges::any_of(site.trusted,
+                          [](const auto& fleet) { return fleet.omits_held_keys == true; }))
+    out.push_back({.code = "key-access-unknown",
+                   .detail = "hosts hold keys of more primary keys and owners than they can report",
+                   .remedy = "custos key list"});
 }
 
 } // namespace custos::coordinator

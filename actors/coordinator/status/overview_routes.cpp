@@ -29,6 +29,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <deque>
+#include <set>
 
 namespace custos::coordinator {
 
@@ -206,18 +207,26 @@ later<bool> read_fleet(const rooms& in, fleet_view& fleet, std::chrono::millisec
   co_return true;
 }
 
-/// Counts the host for each of its keys. Hosts choose these texts, so the list has a limit.
-void count_held_keys(const listed_host& host,
+/// Counts the host for each of its primary keys, and returns false if some may be left out. Hosts
+/// choose these texts, so the list has a limit.
+bool count_held_keys(const listed_host& host,
                      std::map<protocol::held_key, protocol::key_holders>& to) {
   constexpr std::size_t held_keys_max = 256;
-  for (const auto& key : host.held_keys) {
-    if (to.size() >= held_keys_max && !to.contains(key))
+  bool is_complete = host.held_keys.size() < protocol::reported_volumes_max;
+  std::set<protocol::held_key> primary_keys;
+  for (const auto& key : host.held_keys)
+    primary_keys.insert({key.provider, key.primary_key});
+  for (const auto& key : primary_keys) {
+    if (to.size() >= held_keys_max && !to.contains(key)) {
+      is_complete = false;
       continue;
+    }
     auto& holders = to.try_emplace(key, protocol::key_holders{key}).first->second;
     ++holders.count;
     if (holders.hosts.size() < protocol::finding_subjects_max)
       holders.hosts.push_back(host.host);
   }
+  return is_complete;
 }
 
 protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
@@ -237,8 +246,12 @@ protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
     ++out.hosts.emplace(host.state, 0).first->value().get_int64();
     if (host.state != "attested")
       name(host.state);
-    else
-      count_held_keys(host, held);
+    else if (!count_held_keys(host, held) && with_keys)
+      out.omits_held_keys = true;
+    if (host.has_unreadable_keys && host.state != "quarantined") {
+      out.unreadable_keys = out.unreadable_keys.value_or(0) + 1;
+      name(protocol::unreadable_key_examples);
+    }
     if (!host.next_boot.empty() && host.state != "quarantined") {
       out.unapproved_boots = out.unapproved_boots.value_or(0) + 1;
       name(protocol::unapproved_examples);
@@ -325,6 +338,17 @@ struct overview_parts {
   certificate_list certificates;
 };
 
+/// Lets each cluster judge the keys in the hosts' answers.
+later<void> judge_reported_keys(const rooms& in, overview_parts& seen) {
+  for (const auto& fleet : seen.fleets) {
+    const auto earlier = fleet.is_large() ? in.hosts.last_statuses(fleet.cluster) : nullptr;
+    const auto& statuses = earlier ? *earlier : fleet.statuses;
+    for (auto& one : seen.judged)
+      if (one.lockouts)
+        co_await find_locked_holders(one.nodes, one.verdicts.hosts, statuses, one.holders);
+  }
+}
+
 later<void> gather(const rooms& in, privilege_set may, std::chrono::milliseconds patience,
                    bool with_hosts, overview_parts& to) {
   const bool with_lockouts = may_see_lockouts(may);
@@ -348,6 +372,8 @@ later<void> gather(const rooms& in, privilege_set may, std::chrono::milliseconds
   for (auto& fleet : to.fleets)
     work.push_back(read_fleet(in, fleet, patience));
   co_await together(std::move(work));
+  if (with_lockouts)
+    co_await judge_reported_keys(in, to);
 }
 
 protocol::overview overview_of(const rooms& in, overview_parts seen, privilege_set may,

@@ -2,10 +2,13 @@
 
 #include "actors/attestation/tpms/trust_index.hpp"
 #include "actors/gateway/node_api.hpp"
+#include "actors/gateway/routes/held_key_access.hpp"
 #include "actors/gateway/routes/host_effects.hpp"
 #include "actors/keyprovider/gate/host_access.hpp"
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/gate/unmatched_names.hpp"
+#include "actors/keyprovider/register/entry_access.hpp"
+#include "actors/keyprovider/register/lockout.hpp"
 #include "adapters/json/cause.hpp"
 #include "messages/host_identity.hpp"
 
@@ -68,12 +71,24 @@ async<http::response> explain_access(const node_ports& ports, const routed_reque
     json::set_cause(out, "cause", refused->cause);
     add_missing_object(out, *refused, keyprovider::missing_objects(named, *config));
   }
-  // Without these members, the coordinator reports the host's keys as unknown.
-  if (const auto problems = co_await key_problems_of(ports, *host, provider, trust)) {
-    out["is_locked_out"] = problems->is_locked_out;
-    if (problems->refusal)
-      out["refused_key"] = protocol::encode(*problems->refusal);
-  }
+  CUSTOS_CO_TRY(auto held, held_keys_in(r.request.body));
+  std::erase_if(held, [&provider](const auto& key) { return key.provider != provider; });
+  for (const auto& key : held)
+    if (!keyprovider::may_have_primary_key(named, key.primary_key))
+      out["refused_key"] = protocol::encode(protocol::key_refusals{
+          provider, key.primary_key, "the provider has no primary key " + key.primary_key});
+  const bool locks_held_key =
+      !keyprovider::locked_held_keys(*host, ports.hosts->finding_of(id).get(), held,
+                                     {config, trust.of(config)})
+           .empty();
+  const auto problems = co_await key_problems_of(ports, *host, provider, trust);
+  if (problems && problems->refusal)
+    out["refused_key"] = protocol::encode(*problems->refusal);
+  // Without this member, the coordinator reports the host's keys as unknown.
+  if (problems || locks_held_key)
+    out["is_locked_out"] = locks_held_key || problems->is_locked_out;
+  if (!problems)
+    out["register_error"] = problems.failure().message;
   co_return json_answer(out);
 }
 
@@ -91,6 +106,11 @@ void node_api::add_access_routes() {
             "Lists the attested hosts that cannot open their keys; ?after=NEXT for the next page",
             [trust](const node_ports& ports, const routed_request& r) {
               return list_lockouts(ports, r, *trust);
+            });
+  add_async("POST", "/keys/v1/admin/held-keys", access::administrator,
+            "Lists those of these hosts that cannot open the keys that they report",
+            [trust](const node_ports& ports, const routed_request& r) {
+              return list_locked_holders(ports, r, *trust);
             });
   add_async(
       "POST", "/keys/v1/admin/providers/{provider}/hosts/{host}/explain", access::administrator,

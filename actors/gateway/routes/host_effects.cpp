@@ -156,6 +156,8 @@ private:
   void add_totals(const attestation::host_table& hosts, const keyprovider::register_table& table,
                   const keyprovider::change_reach& reach) {
     page_.unmatched = keyprovider::unmatched_in(changes_, *after_);
+    if (hosts.lost_until() != 0)
+      page_.lost_until = hosts.lost_until();
     auto& bound = page_.bound.emplace();
     const auto count = [&](const host_binding& binding) {
       bound += binding.quarantined ? 0 : 1;

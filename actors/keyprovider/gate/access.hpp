@@ -3,6 +3,7 @@
 
 #include "actors/keyprovider/gate/gate.hpp"
 #include "messages/config.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 namespace custos::keyprovider {
 
@@ -31,8 +32,6 @@ std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapsho
 /// lets_pass(): the running system makes and rewraps the keys that only its initramfs may open.
 bool opens_in_phase(const access_rule& rule, bool in_initramfs);
 
-/// What the context of a virtual machine's keys begins with; its name follows.
-inline constexpr std::string_view machine_context_prefix = "machine:";
 /// The rule names no machines, or the one that the context is of. A key opens only with the context
 /// that it was made with, so a host cannot pass one machine's key off as another's.
 bool is_for_context(const access_rule& rule, byte_view context);

@@ -9,6 +9,7 @@
 #include "messages/host_identity.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace custos::keyprovider {
 
@@ -114,6 +115,26 @@ std::vector<std::string> locked_providers(const host_record& record,
   }
   std::ranges::sort(out);
   return out;
+}
+
+std::vector<std::string> locked_held_keys(const host_record& record,
+                                          const attestation::tpm_finding* tpm,
+                                          std::span<const protocol::held_key> keys,
+                                          const indexed_config& current) {
+  const auto& config = *current.config;
+  const auto earlier = before_other_tpm(record);
+  const auto& host = earlier ? *earlier : record;
+  const auto token = last_token(host, config, tpm);
+  if (!is_in_good_standing(host, token, current))
+    return {};
+  std::set<std::string> out;
+  for (const auto& key : keys)
+    if (const auto provider = config.key_providers.find(key.provider);
+        provider != config.key_providers.end() &&
+        may_have_primary_key(provider->second, key.primary_key) &&
+        !may_open_held_key(key, provider->second, token, config))
+      out.insert(key.provider);
+  return {out.begin(), out.end()};
 }
 
 std::vector<protocol::unmatched_name> missing_primary_keys(const primary_key_counts& counts,

@@ -3,6 +3,7 @@
 
 #include "actors/keyprovider/gate/impact.hpp"
 #include "actors/keyprovider/register/register_table.hpp"
+#include "messages/protocol/held_key.hpp"
 
 #include <span>
 
@@ -16,6 +17,14 @@ namespace custos::keyprovider {
 std::vector<std::string> locked_providers(const host_record& record,
                                           const attestation::tpm_finding* tpm,
                                           std::span<const register_entry* const> entries,
+                                          const indexed_config& current);
+
+/// Returns the sorted providers of those keys that the host reports and the gate would refuse. It
+/// leaves out keys whose provider or native primary key is missing, because another cluster may
+/// have them. The result is empty for a host that is not in good standing.
+std::vector<std::string> locked_held_keys(const host_record& record,
+                                          const attestation::tpm_finding* tpm,
+                                          std::span<const protocol::held_key> keys,
                                           const indexed_config& current);
 
 /// Returns the refusals that still hold at the Unix time `now`, by provider and reason. If `host`

@@ -94,9 +94,11 @@ struct effects_page {
       bound;               ///< All bound hosts outside quarantine. Earlier releases omit it.
   host_sample key_holders; ///< The hosts with registered keys of a provider that is deleted.
   std::optional<std::vector<key_refusals>> refused_keys; ///< Earlier releases omit it.
+  std::optional<std::int64_t> lost_until = {};           ///< As in host_entry.
 };
 BOOST_DESCRIBE_STRUCT(effects_page, (),
-                      (groups, unmatched, next, keys, unjudged, bound, key_holders, refused_keys))
+                      (groups, unmatched, next, keys, unjudged, bound, key_holders, refused_keys,
+                       lost_until))
 
 // ---- what the coordinator answers
 

@@ -21,6 +21,8 @@ namespace custos::keyprovider {
 
 inline constexpr std::string_view ciphertext_magic = "CKEK";
 inline constexpr std::uint8_t ciphertext_version = 1;
+/// What the context of a virtual machine's keys begins with; its name follows.
+inline constexpr std::string_view machine_context_prefix = "machine:";
 inline constexpr std::size_t provider_name_bytes_max = object_name_bytes_max;
 inline constexpr std::size_t primary_key_id_bytes_max = 512;
 inline constexpr std::size_t fresh_key_bytes = 32;

@@ -302,6 +302,18 @@ class RemovedNode(Site):
         s.wait_state("web-1", "attested")
         self.assertNotIn("web-1", self.script("trust deny z --ek " + "cd" * 32).stderr)
 
+    def test_earlier_verdicts_are_doubted_after_a_crash(self):
+        self.start_site(HOSTS[:1], ("n1",))
+        s = self.stack
+        s.connect_hosts()
+        s.wait_state("web-1", "attested")
+        s.stop("web-1")
+        stopped = time.time()
+        wait_for("the verdict is on disk", lambda: time.time() > stopped + 2)
+        s.stop("n1", signal.SIGKILL)
+        s.start_node("n1")
+        self.assertIn("affects web-1", self.script("trust deny y --ek " + "ab" * 32).stderr)
+
 
 class Gaps(Site):
     @classmethod

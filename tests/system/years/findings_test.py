@@ -141,6 +141,29 @@ class Findings(BoundSiteTest):
                           "the register has 1 key under it")
         self.assert_fails(LAPTOP, "custos provider retire-check disk --key mistyped", "has no primary key")
 
+    def test_retire_check_counts_no_file_of_a_dead_key_and_takes_a_retired_id(self):
+        self.set_up_new_site()
+        [key] = self.site.custos("key list")
+        self.run_on(LAPTOP, f"custos key revoke {key['id']} --yes; custos key forget {key['id']} --yes")
+        self.run_on(LAPTOP, "custos provider rotate disk; custos backup create")
+        self.wait_result(HOST, "custos-host rewrap", lambda done: '"pending":1' in done.stdout)
+        check = f"custos provider retire-check disk --key {key['primary_key']}"
+        self.assertNotIn("has files", self.run_on(LAPTOP, check, check=False).stdout)
+        self.run_on(LAPTOP, "custos provider rotate disk; custos backup create")
+        unused = self.site.custos("provider show disk")["custos"]["primary_keys"][1]["id"]
+        self.run_on(LAPTOP, f"custos provider retire disk --key {unused} --force --yes")
+        done = self.run_on(LAPTOP, f"custos provider retire-check disk --key {unused}", check=False)
+        self.assertIn("may have been retired already", done.stderr)
+        self.assertEqual(done.returncode, 75, "the nodes have not counted for 30 days")
+
+    def test_a_damaged_key_file_is_a_finding(self):
+        self.set_up_new_site()
+        self.run_on(HOST, "cd /etc/custos/keys; cp -p data.ckek whole; truncate --size 40 data.ckek")
+        self.assertIn(HOST, self.wait_check(WARNING, "key-files-unreadable").stdout)
+        self.assertIn("data.ckek", self.run_on(HOST, "custos-host rewrap", check=False).stdout)
+        self.run_on(HOST, "cd /etc/custos/keys; mv whole data.ckek")
+        self.wait_check(0)
+
     def test_retire_check_sees_a_copy_that_the_agent_cannot_rewrap(self):
         self.set_up_new_site()
         self.run_on(HOST, "cd /etc/custos; mkdir -p credentials/app.service; "

@@ -1,10 +1,10 @@
 #include "actors/disks/root/bind/volume_key.hpp"
 
 #include "actors/disks/root/own_slots.hpp"
+#include "actors/host/keys/key_traits.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/host_report.hpp"
-#include "messages/protocol/keyprovider/ciphertext.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
 
 #include <boost/json.hpp>
@@ -14,13 +14,15 @@ namespace custos::root {
 
 namespace {
 
-/// Returns the primary keys in the headers that can be read.
+/// Returns the keys in the headers that can be read.
 boost::json::array keys_in_headers(const folders& in, const boot_settings& settings) {
   std::set<protocol::held_key> keys;
   for (const auto& [uuid, known] : settings.volumes)
     if (const auto v = open_bound(in.volumes + "/" + uuid, in.kind))
-      if (const auto parsed = keyprovider::parse_ciphertext(v->token.key.ciphertext))
-        keys.insert({parsed->identity.provider, parsed->identity.primary_key_id});
+      if (auto key = host::traits_of_key(v->token.key.ciphertext, v->token.key.context)) {
+        key->is_root = in.is_root();
+        keys.insert(*std::move(key));
+      }
   boost::json::array out;
   for (const auto& key : keys)
     if (out.size() < protocol::reported_volumes_max)

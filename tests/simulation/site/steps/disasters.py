@@ -92,7 +92,7 @@ def restore_earlier(w, back):
     return restore(w)
 
 
-@step(0.12, lambda w: when(_can_restore(w)))
+@step(0.3, lambda w: when(_can_restore(w)))
 def restore(w):
     """All servers are destroyed. The restore undoes every change after the backup."""
     backup = w.kept.backup
