@@ -245,8 +245,8 @@ TEST_F(tls_stream_test, a_refusal_is_reported_even_if_the_reset_comes_before_the
   SSL_CTX_use_certificate(context.get(), server.certificate.handle());
   SSL_CTX_use_PrivateKey(context.get(), server.key.handle());
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  asio::io_context io;
-  net::test::tcp::acceptor listener(io, {net::test::address("127.0.0.1"), 0});
+  boost::asio::io_context sockets;
+  net::test::tcp::acceptor listener(sockets, {net::test::address("127.0.0.1"), 0});
   auto options = to(listener.local_endpoint().port(), "127.0.0.1");
   options.trusted_pem = {server.certificate.pem()};
   std::promise<void> reset;
@@ -257,8 +257,8 @@ TEST_F(tls_stream_test, a_refusal_is_reported_even_if_the_reset_comes_before_the
   const auto client = connect(pool_, options, events);
   client->write({1, 2, 3});
   auto peer = listener.accept();
-  peer.set_option(asio::ip::tcp::no_delay(true));
-  peer.set_option(asio::socket_base::linger(true, 0));
+  peer.set_option(net::test::tcp::no_delay(true));
+  peer.set_option(net::test::tcp::socket::linger(true, 0));
   const std::unique_ptr<SSL, decltype(&SSL_free)> session(SSL_new(context.get()), SSL_free);
   SSL_set_fd(session.get(), peer.native_handle());
   EXPECT_NE(SSL_accept(session.get()), 1);
