@@ -101,6 +101,8 @@ private:
         one.done(true);
     }
     strangers_.add(std::move(waiting.strangers));
+    barriers_ = std::move(waiting.barriers);
+    has_lost_records_ = waiting.lost != 0;
     if (waiting.lost == 0)
       return;
     deps_.complain("audit log: " + std::to_string(waiting.lost) +
@@ -181,9 +183,11 @@ private:
     release_readers();
   }
 
-  void release_readers() const {
+  void release_readers() {
     if (deps_.records)
       deps_.records->mark_flushed();
+    for (const auto& done : std::exchange(barriers_, {}))
+      done(!failure_ && !has_lost_records_);
   }
 
   /// Signs when there are that many records without a checkpoint. It goes to disk with the next
@@ -257,6 +261,8 @@ private:
   audit_dependencies deps_;
   std::vector<std::pair<caf::typed_response_promise<audit_appended>, std::uint64_t>> waiting_;
   std::vector<std::function<void(bool)>> waiting_outside_; ///< of the inbox
+  std::vector<std::function<void(bool)>> barriers_;
+  bool has_lost_records_ = false; ///< The inbox had no room for some of the last records.
   std::size_t buffered_ = 0;
   std::uint64_t lost_ = 0; ///< nothing tells of them yet
   std::uint64_t told_ = 0; ///< of the lost: a record in the buffer tells of them
@@ -288,6 +294,14 @@ recorder recorder_of(const audit_api& log, std::shared_ptr<inbox> records) {
       return;
     if (const auto sleeper = caf::actor_cast<audit_self>(log))
       caf::anon_send(sleeper, tick{needed == wake::now ? 0 : soon_tick});
+  };
+}
+
+std::function<void(std::function<void(bool)>)> flusher_of(const audit_api& log,
+                                                          std::shared_ptr<inbox> records) {
+  return [&log, records = std::move(records)](std::function<void(bool)> done) {
+    if (records->put_barrier(std::move(done)) != wake::no)
+      caf::anon_send(caf::actor_cast<audit_self>(log), tick{});
   };
 }
 

@@ -49,4 +49,9 @@ audit_api spawn_audit_scheduled(caf::actor_system& system, audit_log log, audit_
 using recorder = std::function<void(audit_record, std::function<void(bool on_record)> done)>;
 recorder recorder_of(const audit_api& log, std::shared_ptr<inbox> records);
 
+/// Returns a function for open_changes::dependencies::after_flush. It keeps a reference to `log`,
+/// which may be spawned later.
+std::function<void(std::function<void(bool is_on_disk)>)>
+flusher_of(const audit_api& log, std::shared_ptr<inbox> records);
+
 } // namespace custos::audit

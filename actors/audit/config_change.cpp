@@ -29,7 +29,8 @@ constexpr std::size_t appended_item_bytes_max = 50;
 
 /// Octets of these are sealed under the cluster's data key: nobody has to see that, either.
 bool is_secret(std::string_view name) {
-  return name.starts_with("sealed_");
+  // A request may have a secret where the configuration would refuse it.
+  return name.starts_with("sealed_") || name == "password" || name.ends_with("private_key");
 }
 
 /// The first line, without the end of what is long: of a certificate only that it is one.
@@ -137,6 +138,25 @@ bj::value parsed(std::string_view document) {
   return read ? *std::move(read) : bj::value();
 }
 
+/// Returns the object in a text. Earlier releases wrote one object for each change of a record,
+/// with spaces between them, so it joins the changes of those.
+bj::object joined_objects(std::string_view text) {
+  bj::object out;
+  for (bj::parser reader; text.starts_with('{'); reader.reset()) {
+    boost::system::error_code failed;
+    text.remove_prefix(reader.write_some(text.data(), text.size(), failed));
+    if (failed)
+      break;
+    const auto next = reader.release();
+    for (const auto& [name, value] : next.get_object())
+      if (auto& known = out[name]; known.is_object() && value.is_object())
+        known.get_object().insert(value.get_object().begin(), value.get_object().end());
+      else
+        known = value;
+  }
+  return out;
+}
+
 /// Appends the JSON object of a change to `out`, within the size of a record's detail.
 void append_object(std::string& out, const config_change& change) {
   bj::object more;
@@ -146,6 +166,8 @@ void append_object(std::string& out, const config_change& change) {
     more["task"] = change.task;
   if (change.created)
     more["created"] = true;
+  if (change.is_request)
+    more["requested"] = true;
   bj::object members;
   // With room for what is said of those that have none.
   const auto taken = out.size() + bj::serialize(more).size() + 70;
@@ -163,8 +185,8 @@ void append_object(std::string& out, const config_change& change) {
   }
   if (!members.empty())
     more["changes"] = std::move(members);
-  if (left_out > 0)
-    more["left_out"] = left_out;
+  if (left_out + change.left_out > 0)
+    more["left_out"] = left_out + change.left_out;
   if (!more.empty())
     out += (out.empty() ? "" : " ") + bj::serialize(more);
 }
@@ -200,7 +222,11 @@ void append_changes(std::string& detail, std::vector<member_change> members) {
     shorten_value(one.to, appended_text_bytes_max);
   }
   config_change change;
-  change.members = std::move(members);
+  if (const auto at = detail.find('{'); at != std::string::npos) {
+    change = config_change_of(std::string_view(detail).substr(at));
+    detail.resize(at == 0 ? 0 : at - 1);
+  }
+  std::ranges::move(members, std::back_inserter(change.members));
   append_object(detail, change);
 }
 
@@ -217,12 +243,12 @@ config_change config_change_of(std::string_view detail) {
   };
   config_change out;
   out.revision = text::number_of<std::uint64_t>(word_after(detail_start)).value_or(0);
-  const auto rest = parsed(detail.substr(std::min(detail.find('{'), detail.size())));
-  const auto& more = object_or_empty(&rest);
+  const auto more = joined_objects(detail.substr(std::min(detail.find('{'), detail.size())));
   out.on_behalf_of = json::text_of(more, "for");
   out.task = more.contains("task") ? json::text_of(more, "task")
                                    : std::string(word_after(task_detail_start));
   out.created = more.contains("created");
+  out.is_request = more.contains("requested");
   out.left_out = static_cast<std::uint64_t>(json::number_of(more, "left_out"));
   for (const auto& [member, values] : object_or_empty(more.if_contains("changes"))) {
     const auto& both = object_or_empty(&values);

@@ -29,6 +29,7 @@ struct config_change {
   bool created = false;
   std::vector<member_change> members;
   std::uint64_t left_out = 0; ///< members that differ, too, and have no room
+  bool is_request = false; ///< `members` has the values that were asked for, and no earlier ones.
 };
 
 /// What differs between two documents of an object; one that is empty has no members.
@@ -37,7 +38,7 @@ std::vector<member_change> difference(std::string_view before, std::string_view 
 /// At most detail_bytes_max octets.
 std::string detail_of(const config_change& change);
 /// Appends changes to the `detail` of a coordinator's record. Members that keep their value are
-/// left out, and very long texts are shortened. Call it once for a record.
+/// left out, and very long texts are shortened. It adds to earlier changes in `detail`.
 void append_changes(std::string& detail, std::vector<member_change> members);
 /// Does the same for a record with a single change.
 void append_change(std::string& detail, std::string member, boost::json::value from,

@@ -26,6 +26,14 @@ wake inbox::put(entry e) {
   return needed;
 }
 
+wake inbox::put_barrier(std::function<void(bool)> done) {
+  const std::lock_guard guard(mutex_);
+  if (closed_)
+    return wake::no;
+  waiting_.barriers.push_back(std::move(done));
+  return std::exchange(asked_, wake::now) == wake::now ? wake::no : wake::now;
+}
+
 /// A stranger's record may come back shorter. Under the lock.
 bool inbox::has_place_for(audit_record& record) {
   if (is_strangers(record)) {

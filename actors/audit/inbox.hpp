@@ -40,12 +40,16 @@ public:
     std::vector<entry> entries; ///< in order
     stranger_tally strangers;   ///< who were counted behind those that are among the entries
     std::uint64_t lost = 0;     ///< behind all entries
+    std::vector<std::function<void(bool is_on_disk)>> barriers;
   };
 
   /// The gauges are those of the log.
   explicit inbox(std::shared_ptr<audit_gauges> gauges) : gauges_(std::move(gauges)) {}
 
   [[nodiscard]] wake put(entry e);
+  /// Adds a function that runs on the log's thread when all earlier records have been flushed. It
+  /// is destroyed without having run if the log has ended.
+  [[nodiscard]] wake put_barrier(std::function<void(bool is_on_disk)> done);
   /// Everything that was put.
   [[nodiscard]] contents take();
   /// Notes that all records that were taken are on disk, or could not be written.

@@ -19,6 +19,11 @@ namespace custos::audit {
 /// The actor of whatever is done by a caller who has proved no name.
 inline constexpr std::string_view nobody = "anonymous";
 
+/// Returns the actor for a person's records. Earlier releases let a person be named like nobody.
+inline std::string actor_of_person(const std::string& name) {
+  return name == nobody ? "person:" + name : name;
+}
+
 inline constexpr std::int64_t stranger_interval_s = 60;
 /// Written as they are before the rest of an interval is counted.
 inline constexpr unsigned stranger_records_max = 10;

@@ -1,5 +1,6 @@
 #include "actors/coordinator/coordinator_api.hpp"
 
+#include "actors/audit/changes/logged_change.hpp"
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/actor_store.hpp"
@@ -79,6 +80,12 @@ result<std::chrono::milliseconds> patience_of(const http::request& r) {
     return field_error(errc::invalid_argument, "patience-ms",
                        "expected 1 to " + std::to_string(patience_ms_max));
   return std::chrono::milliseconds(ms);
+}
+
+/// Returns false for sessions, and for the calls with which hosts only fetch something.
+bool needs_lasting_record(const operation& what) {
+  return !what.name.empty() && what.name != "custos:Hosts.configure" &&
+         audit::is_change("", {"", "", what.name, "", "ok", ""});
 }
 
 bool is_task(const operation& what, const http::request& r) {
@@ -219,7 +226,13 @@ void coordinator_api::handle(http::request&& request, const http::responder& res
   c.path = std::move(match->path);
   c.principal = known->name;
   c.may = known->may;
-  c.about = {c.principal, c.request.remote, "http." + c.request.method, c.request.path, {}, {}};
+  const bool is_open = what.needed.how == requirement::kind::nothing;
+  c.about = {is_open ? c.principal : audit::actor_of_person(c.principal),
+             c.request.remote,
+             "http." + c.request.method,
+             c.request.path,
+             {},
+             {}};
   auto fits = match->wrong_action ? result<void>(*std::move(match->wrong_action))
                                   : check_names(what, c.path);
   if (!fits) {
@@ -228,6 +241,10 @@ void coordinator_api::handle(http::request&& request, const http::responder& res
     return respond(contract_error(fits.failure()));
   }
   const bool is_stored_task = is_task(what, c.request) && wants_task(c.request);
+  if (what.changes() && !is_stored_task && needs_lasting_record(what)) {
+    const auto when_stored = gateway::after_record(c, respond, in_.open_changes);
+    return serve_on_actor(what, std::move(c), when_stored);
+  }
   if (what.changes() || what.does == effect::consults || is_stored_task)
     return serve_on_actor(what, std::move(c), respond);
   start(serve(what, std::move(c), respond));
@@ -273,6 +290,7 @@ later<void> coordinator_api::serve(const operation& what, call c, http::responde
   if (w && !what.name.empty()) {
     c.about.action = what.name;
     c.about.object = named_object(what, c);
+    c.intends({c.about});
   }
   auto ended = co_await done(std::move(w), c);
   if (what.changes() && !*by_handler)
@@ -331,9 +349,17 @@ void coordinator_api::finish(const operation& what, const call& c,
   // An imported image gets its name from the file.
   if (outcome && what.action.starts_with("import"))
     name_task(in_, c, created_object_in(*outcome));
+  // An unfinished task runs again after a crash, so only its end can be without a record.
+  const auto open = what.changes() ? in_.open_changes : nullptr;
+  const auto number = open ? open->next_number() : 0;
+  if (open)
+    open->describe(number, {c.about.ended(ended)});
   const auto told = in_.tasks->end(*c.run, outcome, c.targets);
-  if (told && !*told) // it goes on after the next start
+  if (told && !*told) { // it goes on after the next start
+    if (open)
+      open->describe(number, {});
     return;
+  }
   if (told)
     in_.events->task_changed(**told);
   if (what.changes())
@@ -344,6 +370,8 @@ void coordinator_api::finish(const operation& what, const call& c,
                     " could not be stored, it will be run again: " + told.failure().message;
     in_.audit(std::move(record));
   }
+  if (open)
+    open->finish(number, [] {});
 }
 
 void coordinator_api::resume() const {

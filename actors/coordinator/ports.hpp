@@ -1,6 +1,7 @@
 #pragma once
 // What the coordinator needs from its process (composed in runtime/).
 
+#include "actors/audit/open_changes.hpp"
 #include "actors/coordinator/events/event_watch.hpp"
 #include "actors/coordinator/hosts/host_tokens.hpp"
 #include "actors/coordinator/inventory/inventory.hpp"
@@ -71,6 +72,7 @@ struct coordinator_ports {
   /// Reads a file of a base image (docs/reference/formats.md).
   std::function<result<image_document>(byte_view file)> read_image;
   std::function<void(audit_record)> audit;
+  std::shared_ptr<audit::open_changes> open_changes; ///< If it is null, answers do not wait.
   gateway::audit_source audit_log;
   std::shared_ptr<event_watch> events;
   std::shared_ptr<finding_board> judged; ///< This is null if nothing exports metrics.

@@ -52,6 +52,13 @@ later<void> serve_after(await_configuration wanted, const node_ports& ports, con
     respond(http::problem(current.failure()));
 }
 
+/// Returns whether a route takes a body but changes nothing.
+bool is_question(std::string_view pattern) {
+  constexpr std::array endings{"/impact", "/held-keys", "/simulate", "/explain"};
+  return std::ranges::any_of(endings,
+                             [pattern](const char* one) { return pattern.ends_with(one); });
+}
+
 } // namespace
 
 node_api::node_api(node_ports ports) : ports_(std::move(ports)), peers_(ports_.anchors) {
@@ -136,7 +143,7 @@ void node_api::handle(http::request&& request, const http::responder& respond) c
     if (!known)
       return refuse(request, proved_name(request.peer, ports_.anchors, ports_.now()),
                     known.failure(), respond);
-    who = known->name;
+    who = audit::actor_of_person(known->name);
     if (!may(known->may, match.found->who))
       return refuse(request, who,
                     make_error(errc::forbidden,
@@ -149,7 +156,11 @@ void node_api::handle(http::request&& request, const http::responder& respond) c
     return match.found->handle(std::move(routed), respond);
   if (!match.found->changes())
     return when_current(std::move(routed), respond, *match.found);
-  const auto answer = recorded(routed, respond, ports_.audit, http::error_of);
+  const auto when_stored = after_record(
+      routed, respond, is_question(match.found->pattern) ? nullptr : ports_.open_changes);
+  routed.intends({record_of(routed, audit::interrupted_call_action,
+                            routed.request.method + " " + routed.request.path)});
+  const auto answer = recorded(routed, when_stored, ports_.audit, http::error_of);
   when_current(std::move(routed), answer, *match.found);
 }
 

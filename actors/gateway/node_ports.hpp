@@ -3,6 +3,7 @@
 // room knows neither actors nor sockets.
 
 #include "actors/attestation/hosts/host_table.hpp"
+#include "actors/audit/open_changes.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
 #include "actors/gateway/serving/certificate_ends.hpp"
 #include "adapters/async/async.hpp"
@@ -180,6 +181,7 @@ struct node_ports {
   /// Returns the configuration as it would be after these changes, which are not made.
   std::function<result<config_ptr>(const config_ptr&, const std::vector<config_command>&)> preview;
   std::function<void(audit_record)> audit;
+  std::shared_ptr<audit::open_changes> open_changes; ///< If it is null, answers do not wait.
   /// Returns what the change with this revision has written, once, and only at the node that was
   /// asked.
   std::function<std::vector<written_object>(std::uint64_t revision)> take_written;

@@ -100,7 +100,7 @@ std::string lines_of(const std::vector<logged_change>& changes, std::int64_t now
       rows[i][column].resize(widths[column], ' ');
       out += rows[i][column] + "  ";
     }
-    out += difference_of(changes[i]);
+    out += difference_of(changes[i]) + audit::caveats_of(changes[i]);
     out.erase(out.find_last_not_of(' ') + 1);
     out += '\n';
   }
@@ -134,7 +134,9 @@ bj::array json_of(const std::vector<logged_change>& changes) {
                              {"changes", std::move(members)},
                              {"left_out", one.details.left_out},
                              {"sentence", audit::sentence_of(one)},
-                             {"undo", audit::reverse_command(one)}});
+                             {"undo", audit::reverse_command(one)},
+                             {"actor", one.actor},
+                             {"unconfirmed", one.is_unconfirmed}});
   }
   return out;
 }

@@ -85,6 +85,7 @@ struct coordinator_process final : server_threads, coordinator_identities {
   std::shared_ptr<audit::audit_gauges> audit_gauges = std::make_shared<audit::audit_gauges>();
   std::shared_ptr<audit::inbox> audit_inbox = std::make_shared<audit::inbox>(audit_gauges);
   audit_api audit;
+  std::shared_ptr<audit::open_changes> open_changes;
   std::unique_ptr<audit_reader> audit_reading;
   std::shared_ptr<audit_shipper> audit_shipping;
   std::unique_ptr<audit_pruner> audit_pruning;
@@ -147,6 +148,10 @@ result<void> coordinator_process::open_state() {
              audit::audit_log::open(
                  directory / "audit", now(), {},
                  [by = audit::log_identity{own.private_key, std::move(signer)}] { return by; }));
+  open_changes = audit::open_changes::open(
+      directory, log, now(), {audit::flusher_of(audit, audit_inbox), [](const error& e) {
+                                log_error("audit.write_failed", {{"detail", e.message}});
+                              }});
   audit_reading = std::make_unique<audit_reader>(directory / "audit", audit_gauges, audit_inbox);
   audit::audit_dependencies given;
   given.now = now;
@@ -209,6 +214,7 @@ coordinator::coordinator_ports coordinator_process::ports() {
   p.audit = [write_audit = audit::recorder_of(audit, audit_inbox)](audit_record record) {
     write_audit(std::move(record), nullptr);
   };
+  p.open_changes = open_changes;
   p.audit_log = audit_reading->source();
   p.events = events;
   p.anchors = anchors;

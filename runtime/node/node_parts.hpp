@@ -118,6 +118,7 @@ struct node_process final : server_threads {
   std::shared_ptr<audit::audit_gauges> audit_gauges = std::make_shared<audit::audit_gauges>();
   std::shared_ptr<audit::inbox> audit_inbox = std::make_shared<audit::inbox>(audit_gauges);
   audit::recorder write_audit;
+  std::shared_ptr<audit::open_changes> open_changes;
   std::shared_ptr<attestation::token_keyring_source> token_keys;
   std::unique_ptr<node_cluster> cluster;
   std::atomic<int> exit_code = exit_ok;

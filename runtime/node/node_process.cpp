@@ -87,6 +87,10 @@ result<void> node_process::open_state() {
         CUSTOS_CHECK(log.append_checkpoint(now()));
         return log.sync();
       }));
+  open_changes = audit::open_changes::open(
+      options.data_dir, log, now(), {audit::flusher_of(audit, audit_inbox), [](const error& e) {
+                                       log_error("audit.write_failed", {{"detail", e.message}});
+                                     }});
   audit_reading = std::make_unique<audit_reader>(audit_directory, audit_gauges, audit_inbox);
   CUSTOS_CHECK(prepare_audit_copies());
   audit::audit_dependencies given;

@@ -136,6 +136,7 @@ gateway::node_ports node_process::ports() {
   p.take_written = std::bind_front(&cluster::recent_writes::take, cluster->written());
   p.preview = cluster::with_changes;
   p.audit = [this](audit_record record) { write_audit(std::move(record), nullptr); };
+  p.open_changes = open_changes;
   p.audit_log = audit_reading->source();
   p.audit_copies = audit_keeping->ports();
   p.audit_copies.member_with = std::bind_front(&node_cluster::member_with, cluster.get());

@@ -1,6 +1,7 @@
 #include "actors/audit/changes/logged_change.hpp"
 
 #include "actors/audit/copies.hpp"
+#include "actors/audit/open_changes.hpp"
 #include "actors/audit/strangers.hpp"
 
 #include <algorithm>
@@ -51,7 +52,7 @@ std::string node_of_log(const std::string& log) {
 }
 
 bool is_change(const std::string& node, const audit_record& record) {
-  if (record.outcome != "ok")
+  if (record.outcome != "ok" && record.outcome != unknown_outcome)
     return false;
   if (!node.empty())
     return std::ranges::any_of(node_change_actions, [&record](std::string_view pattern) {
@@ -63,14 +64,20 @@ bool is_change(const std::string& node, const audit_record& record) {
 
 logged_change change_of(const std::string& node, const logged_record& logged) {
   const auto& r = logged.record;
-  logged_change out{logged.time, r.actor, node, r.action, r.object, {}};
+  logged_change out{logged.time, r.actor, node, r.action, r.object, {}, r.actor};
   // The detail of any other record may quote what a stranger has sent.
   if (!is_change(node, r))
     return out;
-  if (node.empty() || out.is_configuration())
-    out.details = config_change_of(r.detail);
-  else if (r.action.starts_with("host."))
+  out.is_unconfirmed = r.outcome == unknown_outcome;
+  if (r.action.starts_with("host.") && !node.empty())
     out.details = host_change_of(r);
+  else if (node.empty() || out.is_configuration() || r.detail.starts_with('{'))
+    out.details = config_change_of(r.detail);
+  if (!node.empty() && r.actor != coordinator_actor) {
+    out.details.task.clear();
+    if (auto claimed = std::exchange(out.details.on_behalf_of, {}); claimed != r.actor)
+      out.claimed_for = std::move(claimed);
+  }
   if (!out.details.on_behalf_of.empty())
     out.who = out.details.on_behalf_of;
   return out;

@@ -14,6 +14,9 @@ namespace custos::audit {
 inline constexpr std::array<const char*, 4> node_change_actions{"config.*", "cluster.*", "host.*",
                                                                 "provider.*"};
 
+/// Only this actor is believed when it names the person and the task for which it calls a node.
+inline constexpr std::string_view coordinator_actor = "coordinator";
+
 struct logged_change {
   std::string time; ///< "2026-01-31T12:00:00Z"
   std::string who;
@@ -21,6 +24,9 @@ struct logged_change {
   std::string action; ///< "config.put", "user.add"
   std::string object; ///< "key-providers/disk"
   config_change details;
+  std::string actor = {}; ///< Who has authenticated. It differs from `who` for the coordinator.
+  std::string claimed_for = {}; ///< The person whom an actor other than the coordinator has named.
+  bool is_unconfirmed = false;  ///< A crash has interrupted it, so it may not have been made.
 
   [[nodiscard]] bool is_configuration() const { return action.starts_with("config."); }
   /// Returns the action without its service's namespace: "Hosts.approve".
@@ -34,7 +40,8 @@ struct logged_change {
 /// Returns the name of the node that wrote a log, or an empty text for a coordinator's log.
 std::string node_of_log(const std::string& log);
 
-/// Returns whether the record is a change that was made. `node` is as in logged_change.
+/// Returns whether the record is a change that was or may have been made. `node` is as in
+/// logged_change.
 bool is_change(const std::string& node, const audit_record& record);
 /// Reads any record, including one that is not a change.
 logged_change change_of(const std::string& node, const logged_record& logged);

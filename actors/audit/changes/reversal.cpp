@@ -234,6 +234,8 @@ command_words call_reversal(const logged_change& c) {
 } // namespace
 
 std::string reverse_command(const logged_change& change) {
+  if (change.is_unconfirmed || change.details.is_request)
+    return "";
   const auto words =
       change.is_configuration() ? configuration_reversal(change) : call_reversal(change);
   if (words.empty() || std::ranges::find(words, "") != words.end())

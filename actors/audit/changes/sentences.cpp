@@ -1,5 +1,6 @@
 #include "actors/audit/changes/sentences.hpp"
 
+#include "actors/audit/open_changes.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "messages/clock.hpp"
@@ -179,6 +180,8 @@ std::string predicate_of(const logged_change& c, bool is_done) {
   });
   if (found == std::end(action_phrases)) {
     std::string out = is_done ? "called " : "call ";
+    if (c.action == interrupted_call_action)
+      return out + spoken_text(c.object);
     if (c.action.starts_with("http."))
       return out + spoken_text(c.action.substr(c.action.find('.') + 1) + " " + c.object);
     return out + spoken_text(short_action + (c.object.empty() ? "" : " on " + c.object));
@@ -227,6 +230,8 @@ std::string configuration_predicate(const logged_change& c) {
   if (auto quarantine = is_host ? quarantine_predicate(c) : std::string(); !quarantine.empty())
     return quarantine;
   auto details = readable_members(c.details);
+  if (details.is_request)
+    return with_remark("wrote " + object, spoken_members(details));
   details.created = c.details.created;
   // The configuration omits a flag, a number or a choice that has its default.
   for (auto& one : details.members)
@@ -352,7 +357,16 @@ std::string sentence_of(const logged_change& change) {
   if (predicate.empty())
     predicate =
         with_remark(predicate_of(change, true), spoken_members(readable_members(change.details)));
-  return spoken_text(change.who) + " " + predicate;
+  return spoken_text(change.who) + " " + predicate + caveats_of(change);
+}
+
+std::string caveats_of(const logged_change& change) {
+  std::string out;
+  if (!change.claimed_for.empty())
+    out += " (claiming to act for " + spoken_text(change.claimed_for) + ")";
+  if (change.is_unconfirmed)
+    out += " (unconfirmed: the server stopped before it recorded the outcome)";
+  return out;
 }
 
 std::string sentence_of(const logged_change& change, const audit_record& record) {

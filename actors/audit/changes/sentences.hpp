@@ -19,4 +19,7 @@ std::string sentence_of(const logged_change& change, const audit_record& record)
 /// Returns the id of the key in the detail of a `key.*` record, or an empty text.
 std::string key_id_in(std::string_view detail);
 
+/// Returns remarks in parentheses about a claimed name and an unknown outcome, each after a space.
+std::string caveats_of(const logged_change& change);
+
 } // namespace custos::audit

@@ -301,6 +301,8 @@ async<reply> join(const rooms& in, call& c) {
   const auto entry = trusted_host(*in.known, asked.host.id);
   CUSTOS_CO_TRY(const auto use, use_token(in, asked, entry, c.request.peer.fingerprint()));
   asked.host.cluster = use.token.cluster;
+  audit::append_change(c.about.detail, "token", nullptr, bj::string(token_id(secret)));
+  c.intends({c.about});
   bool is_spent = !use.token.first;
   const auto admitted = co_await admit_joining_host(in, c, asked, use.token, is_spent);
   if (!admitted && !is_spent)

@@ -145,9 +145,10 @@ void add_user_operations(operations& to, const rooms& in) {
         c.about.object = given.name;
         CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
         const auto now = in.now();
+        audit::append_change(c.about.detail, "roles", nullptr, bj::value_from(given.roles));
+        c.intends({c.about});
         CUSTOS_CO_CHECK(
             in.access.users->add({given.name, given.roles, std::move(record), now, now}));
-        audit::append_change(c.about.detail, "roles", nullptr, bj::value_from(given.roles));
         co_return reply(given.name);
       });
   to.act(
@@ -168,6 +169,7 @@ void add_user_operations(operations& to, const rooms& in) {
            audit::append_change(c.about.detail, "roles",
                                 recorded_roles(*in.access.users, c.at("user")),
                                 bj::value_from(roles));
+           c.intends({c.about});
            CUSTOS_CO_CHECK(in.access.users->set_roles(c.at("user"), std::move(roles), in.now()));
            in.access.sessions->close_all(c.at("user"));
            co_return reply();

@@ -297,6 +297,7 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
                 crypto::certificate_from_pem(as_bytes(std::string_view(pem->get_string()))));
   const auto role = given.is_operator ? operator_word : role_name(given.may);
   audit::append_change(c.about.detail, "role", nullptr, bj::string(role));
+  c.intends({c.about});
   const principal added{given.name, given.may};
   const auto document = cluster::encode_object(added);
   const auto made = co_await nodes.create(principal_kind, given.name, bj::serialize(document));

@@ -160,7 +160,8 @@ bj::array report_change_rows(std::vector<audit::logged_change> changes) {
                              {"undo", audit::reverse_command(one)},
                              {"log", one.node.empty() ? "coordinator" : one.node},
                              {"action", one.action},
-                             {"object", one.object}});
+                             {"object", one.object},
+                             {"actor", one.actor}});
   return out;
 }
 

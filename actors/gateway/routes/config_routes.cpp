@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <map>
 
 namespace custos::gateway {
 
@@ -63,31 +64,77 @@ std::vector<written_object> written_by(const node_ports& ports, const config_app
   return applied.changed ? ports.take_written(applied.revision) : std::vector<written_object>();
 }
 
-/// Returns the last write of this object, or null.
-const written_object* find_written(const std::vector<written_object>& all, object_kind kind,
-                                   const std::string& name) {
-  const auto found = std::find_if(all.rbegin(), all.rend(), [&](const written_object& one) {
-    return one.kind == kind && one.name == name;
-  });
-  return found == all.rend() ? nullptr : &*found;
-}
+/// The audit records of a call that writes or erases objects, one for each of them.
+class write_records {
+public:
+  write_records(const routed_request& r, on_behalf whom) : request_(r), whom_(std::move(whom)) {}
 
-/// Makes a change, and puts the difference between the stored documents into `change`.
-async<config_applied> apply_and_compare(const node_ports& ports, config_command command,
-                                        audit::config_change& change) {
+  /// Adds a write with the values that the caller has asked for.
+  void add(object_kind kind, const std::string& name, std::string_view document, bool erases) {
+    audit::config_change change;
+    change.on_behalf_of = whom_.name;
+    change.task = whom_.task;
+    change.members = audit::difference("", document);
+    change.is_request = !change.members.empty();
+    writes_.push_back({kind, name, erases, std::move(change)});
+  }
+
+  /// Replaces the requested values with the difference between the stored documents. They stay if
+  /// that is unknown, as when the change has reached this node in a snapshot.
+  void complete(const config_applied& applied, const std::vector<written_object>& written) {
+    std::map<std::pair<object_kind, std::string_view>, const written_object*> last;
+    for (const auto& one : written)
+      last[{one.kind, one.name}] = &one;
+    for (auto& [kind, name, erases, change] : writes_) {
+      change.revision = applied.revision;
+      if (applied.changed && written.empty())
+        continue;
+      change.is_request = false;
+      change.members.clear();
+      if (const auto own = last.find({kind, name}); own != last.end()) {
+        change.created = own->second->before.empty();
+        change.members = audit::difference(own->second->before, erases ? "" : own->second->after);
+      }
+    }
+  }
+
+  [[nodiscard]] std::vector<audit_record> records() const {
+    std::vector<audit_record> out;
+    out.reserve(writes_.size());
+    for (const auto& [kind, name, erases, change] : writes_)
+      out.push_back(record_of(request_, erases ? "config.erase" : "config.put",
+                              std::string(to_string(kind)) + "/" + name, "ok",
+                              audit::detail_of(change)));
+    return out;
+  }
+
+private:
+  struct write {
+    object_kind kind;
+    std::string name;
+    bool erases;
+    audit::config_change change;
+  };
+  const routed_request& request_;
+  on_behalf whom_;
+  std::vector<write> writes_;
+};
+
+/// Makes a change, and records its writes if it succeeds.
+async<config_applied> apply_on_record(const node_ports& ports, const routed_request& r,
+                                      config_command command, write_records& writes) {
   // Whoever could write one would know the key that secrets are sealed under from then on.
-  if (is_made_by_cluster(command.kind))
+  if (command.action != config_action::batch && is_made_by_cluster(command.kind))
     co_return make_error(errc::forbidden,
                          "only the cluster itself writes " + std::string(to_string(command.kind)));
-  const auto kind = command.kind;
-  const auto name = command.name;
+  command.operation_id = r.request.header_value("Custos-Operation-Id");
+  command.actor = r.principal;
+  r.intends(writes.records());
   CUSTOS_CO_TRY(auto applied, co_await ports.call<config_applied>(std::move(command)));
-  change.revision = applied.revision;
-  const auto written = written_by(ports, applied);
-  if (const auto* const own = find_written(written, kind, name)) {
-    change.created = own->before.empty();
-    change.members = audit::difference(own->before, own->after);
-  }
+  r.records_itself();
+  writes.complete(applied, written_by(ports, applied));
+  for (auto& record : writes.records())
+    ports.audit(std::move(record));
   co_return applied;
 }
 
@@ -103,52 +150,30 @@ async<http::response> write_config(const node_ports& ports, const routed_request
   command.name = name;
   if (!erases)
     command.document = r.request.body.view();
-  command.operation_id = r.request.header_value("Custos-Operation-Id");
-  command.actor = r.principal;
   CUSTOS_CO_TRY(auto whom, on_behalf_of(r.request));
-  audit::config_change change;
-  change.on_behalf_of = std::move(whom.name);
-  change.task = std::move(whom.task);
-  r.records_itself();
-  const auto applied = co_await apply_and_compare(ports, std::move(command), change);
-  const auto object = std::string(to_string(kind)) + "/" + name;
-  auto record = record_of(r, erases ? "config.erase" : "config.put", object).ended(applied);
+  write_records writes(r, std::move(whom));
+  writes.add(kind, name, command.document, erases);
+  const auto applied = co_await apply_on_record(ports, r, std::move(command), writes);
   if (applied)
-    record.detail = audit::detail_of(change);
-  ports.audit(std::move(record));
-  if (!applied)
-    co_return applied.failure();
-  co_return applied_answer(*applied, action == config_action::create ? 201 : 200);
+    co_return applied_answer(*applied, action == config_action::create ? 201 : 200);
+  r.records_itself();
+  auto failed = writes.records().front();
+  failed.detail.clear();
+  ports.audit(failed.ended(applied));
+  co_return applied.failure();
 }
 
 /// Applies a batch, and records each of its writes as if it had come alone.
 async<http::response> write_batch(const node_ports& ports, const routed_request& r) {
-  CUSTOS_CO_TRY(const auto writes, protocol::decode_batch(r.request.body));
-  CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
-
-  auto command = writes.front().command();
+  CUSTOS_CO_TRY(const auto batch, protocol::decode_batch(r.request.body));
+  CUSTOS_CO_TRY(auto whom, on_behalf_of(r.request));
+  write_records writes(r, std::move(whom));
+  for (const auto& one : batch)
+    writes.add(one.kind, one.name, one.document, one.document.empty());
+  auto command = batch.front().command();
   command.action = config_action::batch;
   command.document = r.request.body.view();
-  command.operation_id = r.request.header_value("Custos-Operation-Id");
-  command.actor = r.principal;
-  CUSTOS_CO_TRY(const auto applied, co_await ports.call<config_applied>(std::move(command)));
-  r.records_itself();
-  const auto written = written_by(ports, applied);
-  for (const auto& one : writes) {
-    const auto object = std::string(to_string(one.kind)) + "/" + one.name;
-    auto record = record_of(r, one.document.empty() ? "config.erase" : "config.put", object)
-                      .ended(result<void>());
-    audit::config_change change;
-    change.on_behalf_of = whom.name;
-    change.task = whom.task;
-    change.revision = applied.revision;
-    if (const auto* const own = find_written(written, one.kind, one.name)) {
-      change.created = own->before.empty();
-      change.members = audit::difference(own->before, one.document);
-    }
-    record.detail = audit::detail_of(change);
-    ports.audit(std::move(record));
-  }
+  CUSTOS_CO_TRY(const auto applied, co_await apply_on_record(ports, r, std::move(command), writes));
   co_return applied_answer(applied, 200);
 }
 

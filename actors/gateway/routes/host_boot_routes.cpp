@@ -2,6 +2,7 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/next_boot.hpp"
+#include "actors/audit/changes/logged_change.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/waiting_approval.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
@@ -280,7 +281,9 @@ async<http::response> reject_boot(const node_ports& ports, const routed_request&
   CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
   r.records_itself();
   const auto& by = whom.name.empty() ? r.principal : whom.name;
-  const auto done = co_await store_rejection(ports, r, wanted, by);
+  const bool is_believed = by == r.principal || r.principal == audit::coordinator_actor;
+  const auto shown_by = is_believed ? by : r.principal;
+  const auto done = co_await store_rejection(ports, r, wanted, shown_by);
   auto record = record_of(r, "host.reject", r.path.at("host")).ended(done);
   if (done)
     record.detail = done->id + (wanted.reason ? ": " + *wanted.reason : "");

@@ -40,6 +40,21 @@ http::responder recorded(routed_request& r, const http::responder& respond,
   };
 }
 
+http::responder after_record(routed_request& r, const http::responder& respond,
+                             const std::shared_ptr<audit::open_changes>& changes) {
+  if (!changes)
+    return respond;
+  const auto number = changes->next_number();
+  r.describe_change = [changes, number](const auto& records) {
+    changes->describe(number, records);
+  };
+  return [changes, number, respond](http::response answer) {
+    changes->finish(number, [respond, kept = std::make_shared<http::response>(std::move(answer))] {
+      respond(std::move(*kept));
+    });
+  };
+}
+
 std::string proved_name(const crypto::certificate& peer,
                         const std::vector<crypto::certificate>& anchors, crypto::unix_seconds now) {
   crypto::verify_options options;

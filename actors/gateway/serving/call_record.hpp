@@ -4,6 +4,7 @@
 // in. The actor of a record is who has proved to be it; a name that is only claimed stands
 // elsewhere.
 
+#include "actors/audit/open_changes.hpp"
 #include "actors/gateway/serving/router.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "messages/local.hpp"
@@ -20,12 +21,17 @@ http::responder recorded(routed_request& r, const http::responder& respond,
                          const std::function<void(audit_record)>& audit,
                          error (*error_of)(const http::response&));
 
+/// Opens a change for the call, and returns a responder that answers only when the call's records
+/// are on disk. If `changes` is null, it returns `respond`.
+http::responder after_record(routed_request& r, const http::responder& respond,
+                             const std::shared_ptr<audit::open_changes>& changes);
+
 /// The name in a client certificate that one of the anchors issued and that is valid now, whether
 /// or not it may do anything here; else audit::nobody.
 std::string proved_name(const crypto::certificate& peer,
                         const std::vector<crypto::certificate>& anchors, crypto::unix_seconds now);
 /// Whom a caller asks something for, and as part of which task of the coordinator; empty: for
-/// itself. Only what an administrator of the nodes says of it is believed.
+/// itself. Readers of the log believe it only if the caller is the coordinator.
 struct on_behalf {
   std::string name;
   std::string task;

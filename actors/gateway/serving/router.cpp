@@ -118,4 +118,11 @@ std::string router::openapi(std::string_view title) const {
   return boost::json::serialize(document);
 }
 
+void routed_request::intends(std::vector<audit_record> records) const {
+  for (auto& record : records)
+    record.outcome = audit::unknown_outcome;
+  if (describe_change)
+    describe_change(records);
+}
+
 } // namespace custos::gateway

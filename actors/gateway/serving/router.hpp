@@ -3,6 +3,7 @@
 // says who may call it. Pure and immutable after set-up, so any thread may use it.
 
 #include "adapters/http/http.hpp"
+#include "messages/local.hpp"
 
 #include <atomic>
 #include <functional>
@@ -32,12 +33,15 @@ struct routed_request {
   path_values path;      ///< values of the {names} of the pattern
   std::string principal; ///< who it is: CN of the certificate; "anonymous" on open routes
   std::shared_ptr<std::atomic<bool>> recorded_by_handler = {}; ///< of calls that change something
+  std::function<void(const std::vector<audit_record>&)> describe_change = {}; ///< It may be empty.
 
   /// Whoever handles this puts it on the audit log, however it ends (call_record.hpp).
   void records_itself() const {
     if (recorded_by_handler)
       *recorded_by_handler = true;
   }
+  /// Sets the records that the next start writes if a crash interrupts this call.
+  void intends(std::vector<audit_record> records) const;
 };
 
 using route_handler = std::function<void(routed_request&&, const http::responder&)>;
