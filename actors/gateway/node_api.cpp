@@ -151,6 +151,10 @@ void node_api::handle(http::request&& request, const http::responder& respond) c
                     respond);
   }
   routed_request routed{std::move(request), std::move(match.path), std::move(who)};
+  if (match.found->pattern == "/cluster/v1/join") {
+    const auto when_stored = after_record(routed, respond, ports_.open_changes);
+    return match.found->handle(std::move(routed), when_stored);
+  }
   // What hosts ask waits for nothing, and how the cluster stands is told as it is.
   if (match.found->who == access::open || match.found->pattern == cluster_status_pattern)
     return match.found->handle(std::move(routed), respond);

@@ -126,8 +126,7 @@ public:
   /// Deletes a join token. Fails with errc::not_found if this node has none with that id.
   virtual result<void> revoke_join_token(const std::string& id) = 0;
   /// A CSR (PEM) to a client certificate (PEM) of this common name.
-  virtual result<std::string> issue_certificate(const std::string& csr_pem,
-                                                const std::string& name) = 0;
+  virtual async<std::string> issue_certificate(std::string csr_pem, std::string name) = 0;
   /// Returns an undated copy of a certificate. The caller has verified that our CA issued it.
   virtual result<crypto::certificate> undated_copy(const crypto::certificate& issued) = 0;
 };

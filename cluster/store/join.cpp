@@ -101,7 +101,11 @@ result<void> revoke_orphaned_tokens(node_store& node, const config_snapshot& con
     CUSTOS_TRY(auto o, json::parse_object(as_text(entry.value)));
     CUSTOS_TRY(const auto by, o.optional_string("by", object_name_bytes_max));
     CUSTOS_TRY(const auto generation, o.optional_integer("generation", 0, INT64_MAX));
-    if (by && generation < protocol::current_generation(config, *by))
+    if (!by || by->empty()) // An earlier release has made it.
+      continue;
+    const auto creator = config.principals.find(*by);
+    if (creator == config.principals.end() || creator->second.may != role::administrator ||
+        generation < protocol::current_generation(config, *by))
       batch.erase(entry.key);
   }
   return batch.empty() ? result<void>() : node.store()->write(batch);

@@ -59,4 +59,9 @@ result<join_token> parse_join_token(std::string_view text) {
   return out;
 }
 
+std::string join_token_id(byte_view secret) {
+  constexpr std::size_t id_chars = 16;
+  return crypto::hex(crypto::sha256(secret)).substr(0, id_chars);
+}
+
 } // namespace custos::protocol

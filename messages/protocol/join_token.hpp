@@ -34,4 +34,7 @@ result<std::string> join_token_text(const std::string& url,
 /// Decodes a token. Fails with errc::unsupported for another version, else with errc::malformed.
 result<join_token> parse_join_token(std::string_view text);
 
+/// Returns the id by which lists and audit records name a token. It reveals nothing of the secret.
+std::string join_token_id(byte_view secret);
+
 } // namespace custos::protocol

@@ -1,7 +1,9 @@
+#include "actors/audit/changes/logged_change.hpp"
 #include "actors/keyprovider/gate/token_reader.hpp"
 #include "actors/keyprovider/native_keys.hpp"
 #include "actors/kmip/group_actor.hpp"
 #include "adapters/tls/stream.hpp"
+#include "cluster/config/common_version.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/causes.hpp"
@@ -99,17 +101,42 @@ public:
   result<void> revoke_join_token(const std::string& id) override {
     return cluster::revoke_join_token(*node_.store, id);
   }
-  result<std::string> issue_certificate(const std::string& csr_pem,
-                                        const std::string& name) override {
-    CUSTOS_TRY(auto issued, cluster::issue_client_certificate(
-                                *node_.store->keys(), {name, csr_pem, generation_of(name)}));
-    return std::move(issued.certificate_pem);
+  async<std::string> issue_certificate(std::string csr_pem, std::string name) override {
+    const auto issue = [&] {
+      return cluster::issue_client_certificate(*node_.store->keys(),
+                                               {name, csr_pem, generation_of(name)});
+    };
+    CUSTOS_CO_TRY(auto issued, issue()); // A bad request must not change the configuration.
+    if (is_new_name(name)) {
+      CUSTOS_CO_CHECK(co_await begin_generations(name));
+      CUSTOS_CO_TRY(issued, issue());
+    }
+    co_return std::move(issued.certificate_pem);
   }
   result<crypto::certificate> undated_copy(const crypto::certificate& issued) override {
     return crypto::undated_copy(issued, node_.store->keys()->ca_key);
   }
 
 private:
+  [[nodiscard]] bool is_new_name(const std::string& name) const {
+    const auto config = node_.config->load();
+    return config->version.number >= cluster::cluster_version_withdrawals &&
+           name != audit::coordinator_actor && !config->principals.contains(name) &&
+           !config->withdrawals.contains(name);
+  }
+  /// Ends all earlier certificates of a name that the site does not know. After a restore, a person
+  /// who was added and removed since the backup has such a name.
+  async<> begin_generations(std::string name) {
+    const config_command first{.action = config_action::create,
+                               .kind = object_kind::withdrawal,
+                               .name = name,
+                               .document = cluster::write_object(withdrawal{name, node_.now()}),
+                               .actor = "cluster"};
+    const auto made = co_await node_.cluster->call<config_applied>(first);
+    if (!made && made.failure().code != errc::already_exists)
+      co_return made.failure();
+    co_return result<void>();
+  }
   [[nodiscard]] std::int64_t generation_of(const std::string& name) const {
     return protocol::current_generation(*node_.config->load(), name);
   }

@@ -234,24 +234,6 @@ async<> save_token_uses(const rooms& in) {
   co_return in.joining->tokens->save_uses();
 }
 
-/// Returns the token's limits, narrowed to the rights that a local user who created it has now.
-result<token_limits> current_limits(const rooms& in, const host_tokens::redeemed& token) {
-  auto out = token.limits;
-  const auto creator = in.access.users->user(token.creator);
-  if (!creator || token.is_completed)
-    return out;
-  const auto may = in.access.users->may(in.access.roles_of(*creator));
-  out.binds_no_tpm |= !may.has(privilege::manage_trusted_hosts);
-  out.grants_no_access |= !may.has(privilege::manage_kms_trust);
-  if (!may.has(privilege::manage_inventory) ||
-      (out.grants_no_access && !token.host_group.empty()) ||
-      (out.vouches_for_tpm && !may.has(privilege::configure_host_certificates)))
-    return field_error(
-        errc::forbidden, "/secret",
-        "the creator of this token has lost the right to grant it. Ask for a new one");
-  return out;
-}
-
 /// Checks a join and makes all its changes. Sets `is_spent` once one of them may have been made.
 async<> admit_joining_host(const rooms& in, call& c, const join_request& asked,
                            const host_tokens::redeemed& token, bool& is_spent) {
@@ -261,7 +243,7 @@ async<> admit_joining_host(const rooms& in, call& c, const join_request& asked,
   if (auto entry = trusted_host(*in.known, asked.host.id))
     facts.entry = *std::move(entry);
   facts.other_with_key = in.known->other_with_certificate(asked.host);
-  CUSTOS_CO_TRY(facts.limits, current_limits(in, token));
+  CUSTOS_CO_TRY(facts.limits, current_limits(in.access, token));
   // A repeated join grants nothing, because an administrator may have taken it away since.
   facts.enters_group = !token.is_completed && !token.host_group.empty();
   std::vector<cluster_nodes> with_group;

@@ -6,6 +6,7 @@
 #include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/fan_out/answered_document.hpp"
 #include "actors/coordinator/people/administrator_routes.hpp"
+#include "actors/coordinator/people/token_creators.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -89,6 +90,7 @@ async<reply> make_host_token(const rooms& in, call& c) {
                                    timestamp(now + asked.life_s)};
   audit::append_change(c.about.detail, "uses", nullptr, asked.uses);
   audit::append_change(c.about.detail, "expires", nullptr, bj::string(out.expires));
+  audit::append_change(c.about.detail, "token", nullptr, bj::string(out.id));
   co_return protocol::encode(out);
 }
 
@@ -144,6 +146,7 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
   if (!is_free)
     co_return name_was_used(asked.name);
   const auto now = in.now();
+  c.intends({c.about});
   CUSTOS_CO_TRY(const auto secret,
                 in.joining->tokens->issue(nodes.all().front().cluster, asked.life_s, 1, now,
                                           asked.name, {}, c.principal, asked.limits));
@@ -151,6 +154,7 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
   protocol::issued_token out{text, token_id(secret.reveal_secret()), timestamp(now + asked.life_s)};
   audit::append_change(c.about.detail, "expires", nullptr, bj::string(out.expires));
+  audit::append_change(c.about.detail, "token", nullptr, bj::string(out.id));
   out.warnings = other_invitations(*in.joining->tokens, asked, now);
   co_return protocol::encode(out);
 }
@@ -174,6 +178,7 @@ result<login_request> read_login(std::string_view body) {
 async<bj::object> issue_for_token(const rooms& in, call& c, const host_tokens::redeemed& token,
                                   const std::string& csr) {
   CUSTOS_CO_CHECK(in.joining->tokens->save_uses());
+  CUSTOS_CO_CHECK(current_limits(in.access, token));
   // An earlier release has kept the other tokens for a name when it removed that name.
   if (token.creator.empty() && in.access.certified->given().contains(token.administrator))
     co_return name_was_used(token.administrator);

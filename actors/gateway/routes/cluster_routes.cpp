@@ -1,10 +1,15 @@
 // Routes of the node API about the cluster: its members, certificates and data key.
 
+#include "actors/audit/config_change.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/configuration_wire.hpp"
 #include "actors/gateway/serving/log_move.hpp"
+#include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/clock.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "messages/protocol/cluster_report.hpp"
+#include "messages/protocol/join_token.hpp"
 
 #include <boost/json.hpp>
 
@@ -59,16 +64,82 @@ protocol::cluster_report report_of_cluster(const cluster_status& s) {
   return out;
 }
 
+/// Returns the detail for the record of a join. Fails if the request cannot be read.
+result<std::string> detail_of_join(std::string_view request) {
+  constexpr std::size_t secret_chars_max = 64;
+  CUSTOS_TRY(auto body, json::parse_secret_object(request, admin_body_bytes_max));
+  CUSTOS_TRY(const auto text, body.secret_string("secret", secret_chars_max));
+  CUSTOS_TRY(const auto secret, crypto::secret_from_base64url(text));
+  CUSTOS_TRY(const auto node, body.string("node_name", object_name_bytes_max));
+  std::string out;
+  audit::append_changes(
+      out, {{"node", nullptr, bj::string(node)},
+            {"token", nullptr, bj::string(protocol::join_token_id(secret.reveal_secret()))}});
+  return out;
+}
+
 async<http::response> join_node(const node_ports& ports, const routed_request& r) {
+  auto record = record_of(r, "cluster.join");
+  const auto detail = detail_of_join(r.request.body.view());
+  if (detail) {
+    record.detail = *detail;
+    r.intends({record});
+  }
   auto answer = co_await ports.cluster->join(r.request.body.view(),
                                              r.request.query.contains("check-address"));
-  auto record = record_of(r, "cluster.join");
   if (answer)
     record.actor = "new-server"; // It has proved that it has a token.
   ports.audit(record.ended(answer));
   if (!answer)
     co_return answer.failure();
   co_return text_answer(*std::move(answer));
+}
+
+async<http::response> issue_node_token(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
+  CUSTOS_CO_TRY(const auto life_s, body.integer("life_s", 1, join_token_life_s_max));
+  CUSTOS_CO_TRY(const auto url, body.string("url", 512));
+  CUSTOS_CO_CHECK(body.finish());
+  r.records_itself();
+  const auto token =
+      ports.keys->new_join_token(static_cast<std::uint32_t>(life_s), url, r.principal);
+  auto record = record_of(r, "cluster.token").ended(token);
+  if (const auto parts = token ? protocol::parse_join_token(*token) : token.failure())
+    audit::append_changes(
+        record.detail,
+        {{"token", nullptr, bj::string(protocol::join_token_id(parts->secret.reveal_secret()))},
+         {"expires", nullptr, bj::string(timestamp(ports.now() + life_s))}});
+  ports.audit(std::move(record));
+  if (!token)
+    co_return token.failure();
+  co_return json_answer(bj::object{{"token", *token}}, 201);
+}
+
+async<http::response> revoke_node_token(const node_ports& ports, const routed_request& r) {
+  const auto& id = r.path.at("token");
+  CUSTOS_CO_CHECK(ports.keys->revoke_join_token(id));
+  r.records_itself();
+  ports.audit(record_of(r, "cluster.revoke_token", id, "ok"));
+  co_return json_answer(bj::object{{"revoked", id}});
+}
+
+async<http::response> certify_person(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
+  CUSTOS_CO_TRY(const auto csr, body.string("csr", 16384));
+  CUSTOS_CO_TRY(const auto name, body.string("name", object_name_bytes_max));
+  CUSTOS_CO_CHECK(body.finish());
+  r.records_itself();
+  auto record = record_of(r, "cluster.certificate", name);
+  r.intends({record});
+  const auto pem = co_await ports.keys->issue_certificate(csr, name);
+  record = record.ended(pem);
+  if (const auto issued = pem ? crypto::certificate_from_pem(as_bytes(*pem)) : pem.failure())
+    audit::append_change(record.detail, "key_id", nullptr,
+                         bj::string(protocol::key_id_of(*issued)));
+  ports.audit(std::move(record));
+  if (!pem)
+    co_return pem.failure();
+  co_return json_answer(bj::object{{"certificate", *pem}}, 201);
 }
 
 async<http::response> show_cluster(const node_ports& ports, const routed_request&) {
@@ -135,18 +206,8 @@ async<http::response> rotate_data_key(const node_ports& ports, const routed_requ
 } // namespace
 
 void node_api::add_cluster_routes() {
-  add("POST", "/cluster/v1/tokens", access::administrator,
-      "A one-time token with which a node joins",
-      [this](const routed_request& r) -> result<http::response> {
-        CUSTOS_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
-        CUSTOS_TRY(const auto life_s, body.integer("life_s", 1, join_token_life_s_max));
-        CUSTOS_TRY(const auto url, body.string("url", 512));
-        CUSTOS_CHECK(body.finish());
-        ports_.audit(record_of(r, "cluster.token", "", "asked", std::to_string(life_s) + " s"));
-        CUSTOS_TRY(const auto token, ports_.keys->new_join_token(static_cast<std::uint32_t>(life_s),
-                                                                 url, r.principal));
-        return json_answer(bj::object{{"token", token}}, 201);
-      });
+  add_async("POST", "/cluster/v1/tokens", access::administrator,
+            "A one-time token with which a node joins", issue_node_token);
   add("GET", "/cluster/v1/tokens", access::auditor,
       "The join tokens of this node that can still be used, without their secrets",
       [this](const routed_request&) -> result<http::response> {
@@ -156,26 +217,12 @@ void node_api::add_cluster_routes() {
           list.push_back(bj::object{{"id", id}, {"expires", expires}});
         return json_answer(bj::object{{"tokens", std::move(list)}});
       });
-  add("DELETE", "/cluster/v1/tokens/{token}", access::administrator, "Revokes a join token",
-      [this](const routed_request& r) -> result<http::response> {
-        const auto& id = r.path.at("token");
-        CUSTOS_CHECK(ports_.keys->revoke_join_token(id));
-        ports_.audit(record_of(r, "cluster.revoke_token", id));
-        return json_answer(bj::object{{"revoked", id}});
-      });
+  add_async("DELETE", "/cluster/v1/tokens/{token}", access::administrator, "Revokes a join token",
+            revoke_node_token);
   add_async("POST", "/cluster/v1/join", access::open,
             "A new node proves its join token and gets its identity", join_node);
-  add("POST", "/cluster/v1/certificates", access::administrator,
-      "Issues a client certificate for a CSR",
-      [this](const routed_request& r) -> result<http::response> {
-        CUSTOS_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
-        CUSTOS_TRY(const auto csr, body.string("csr", 16384));
-        CUSTOS_TRY(const auto name, body.string("name", object_name_bytes_max));
-        CUSTOS_CHECK(body.finish());
-        ports_.audit(record_of(r, "cluster.certificate", name, "asked"));
-        CUSTOS_TRY(const auto pem, ports_.keys->issue_certificate(csr, name));
-        return json_answer(bj::object{{"certificate", pem}}, 201);
-      });
+  add_async("POST", "/cluster/v1/certificates", access::administrator,
+            "Issues a client certificate for a CSR", certify_person);
 }
 
 void node_api::add_membership_routes() {

@@ -151,9 +151,9 @@ struct fake_keys : key_holder {
     services.tokens.emplace_back(life_s, url);
     return std::string("token-1");
   }
-  result<std::string> issue_certificate(const std::string& csr, const std::string& name) override {
+  async<std::string> issue_certificate(std::string csr, std::string name) override {
     services.csrs.emplace_back(csr, name);
-    return std::string("PEM");
+    co_return std::string("PEM");
   }
   result<crypto::certificate> undated_copy(const crypto::certificate& issued) override {
     return issued;
