@@ -112,6 +112,8 @@ result<void> verify_chain(const certificate& leaf, const std::vector<certificate
                           const std::vector<certificate>& anchors, const verify_options& options);
 
 /// One certificate to issue. Serial numbers are random (128 bits).
+inline constexpr std::size_t common_name_chars_max = 64; ///< RFC 5280, A.1: ub-common-name
+
 struct certificate_request {
   std::string common_name;
   std::string organization;

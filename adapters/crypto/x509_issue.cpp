@@ -2,6 +2,8 @@
 #include "adapters/crypto/undated.hpp"
 #include "adapters/crypto/x509.hpp"
 
+#include <algorithm>
+
 namespace custos::crypto {
 
 using namespace internal;
@@ -19,6 +21,17 @@ bool add_name(X509_NAME* name, const char* field, const std::string& value) {
          X509_NAME_add_entry_by_txt(name, field, MBSTRING_UTF8,
                                     reinterpret_cast<const unsigned char*>(value.data()),
                                     static_cast<int>(value.size()), -1, 0) == 1;
+}
+
+result<void> check_common_name(const std::string& name) {
+  const auto is_first_byte = [](char c) {
+    return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U;
+  };
+  if (static_cast<std::size_t>(std::ranges::count_if(name, is_first_byte)) <= common_name_chars_max)
+    return {};
+  return field_error(
+      errc::invalid_argument, "name",
+      name + " is too long for a certificate, which takes 64 characters. Choose a shorter name");
 }
 
 bool add_extension(X509* cert, X509V3_CTX* context, int nid, const std::string& value) {
@@ -110,6 +123,7 @@ result<certificate> date_and_sign(X509* cert, const certificate_request& request
 
 result<certificate> issue_certificate(const certificate_request& request, const key& subject_public,
                                       const key& issuer_key, const certificate* issuer) {
+  CUSTOS_CHECK(check_common_name(request.common_name));
   CUSTOS_TRY(const auto names, alternative_names(request));
   const x509_ptr cert(X509_new());
   if (!cert || X509_set_version(cert.get(), X509_VERSION_3) != 1)
@@ -133,6 +147,7 @@ result<certificate> undated_copy(const certificate& original, const key& issuer_
 }
 
 result<std::string> make_csr_pem(const certificate_request& request, const key& subject_private) {
+  CUSTOS_CHECK(check_common_name(request.common_name));
   const x509_req_ptr csr(X509_REQ_new());
   const bio_ptr bio(BIO_new(BIO_s_mem()));
   if (!csr || !bio || X509_REQ_set_version(csr.get(), X509_REQ_VERSION_1) != 1 ||

@@ -69,8 +69,10 @@ crypto::certificate_request ca_request(const std::string& name, std::int64_t rek
 
 /// Gives the cluster new keys, and new CAs with the number of the rekey in their names.
 result<void> generate_secrets(cluster_keys& out, std::int64_t rekey) {
-  const auto self_signed = [&](const char* kind, const crypto::key& key) {
-    const auto request = ca_request("Custos cluster " + out.cluster_name + kind, rekey);
+  const auto self_signed = [&](const std::string& kind, const crypto::key& key) {
+    const auto start = ("Custos cluster " + out.cluster_name)
+                           .substr(0, crypto::common_name_chars_max - kind.size());
+    const auto request = ca_request(start + kind, rekey);
     return crypto::issue_certificate(request, key, key, nullptr);
   };
   CUSTOS_TRY(out.ca_key, crypto::generate_p256());

@@ -11,7 +11,11 @@ result<http::tls_identity> make_identity(const std::string& name,
                                          const std::vector<std::string>& addresses) {
   CUSTOS_TRY(auto key, crypto::generate_p256());
   auto request = crypto::undated_request();
-  request.common_name = name;
+  request.common_name = name.substr(0, crypto::common_name_chars_max);
+  // Clients find a trusted certificate by its subject, so two with one subject cannot share a file.
+  constexpr std::size_t key_digits = 16;
+  request.organization =
+      "Custos " + crypto::hex(crypto::sha256(key.spki_der())).substr(0, key_digits);
   request.server_auth = true;
   sort_addresses(addresses, request.dns_names, request.ip_addresses);
   CUSTOS_TRY(const auto certificate, crypto::issue_certificate(request, key, key, nullptr));

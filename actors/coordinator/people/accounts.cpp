@@ -95,6 +95,15 @@ bool is_user_name(std::string_view text) {
   return is_object_name(plain);
 }
 
+result<void> check_not_reserved(std::string_view name) {
+  constexpr std::array reserved{"anonymous", "cluster", "coordinator", "new-server", "restore"};
+  if (std::ranges::find(reserved, name) == reserved.end())
+    return {};
+  return field_error(errc::invalid_argument, "/name",
+                     "the name " + std::string(name) +
+                         " is reserved for Custos itself. Choose another one");
+}
+
 bool is_account_key(std::string_view key) {
   return key.starts_with(user_prefix) || key.starts_with(role_prefix) || key == second_factor_key ||
          is_administrator_key(key);
@@ -153,6 +162,8 @@ result<void> accounts::add(local_user user) {
     return field_error(errc::invalid_argument, "/name",
                        "expected 1-128 characters of A-Z a-z 0-9 . _ - @ \\, the first a letter or "
                        "digit");
+  if (!user.has_login)
+    CUSTOS_CHECK(check_not_reserved(user.name));
   CUSTOS_CHECK(check_roles(user.roles));
   const auto now = state_.load();
   if (now->users.contains(user.name))

@@ -40,6 +40,8 @@ struct local_user {
 
 /// Characters of A-Z a-z 0-9 . _ - @, 1-128 of them, the first a letter or digit.
 bool is_user_name(std::string_view text);
+/// Fails for a name that audit records use for something other than a person.
+result<void> check_not_reserved(std::string_view name);
 /// Whether an entry of the store says who may call, here or in administrators.hpp.
 bool is_account_key(std::string_view key);
 

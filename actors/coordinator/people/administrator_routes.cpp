@@ -227,6 +227,11 @@ result<new_administrator> person_with_role(std::string name, std::string_view wo
                                            std::string csr) {
   if (!is_object_name(name))
     return bad_object_name("/name");
+  CUSTOS_CHECK(check_not_reserved(name));
+  if (name.size() > crypto::common_name_chars_max)
+    return field_error(errc::invalid_argument, "/name",
+                       "the name has " + std::to_string(name.size()) +
+                           " characters, and a certificate takes 64. Choose a shorter one");
   if (word != administrator_role && word != operator_word && word != role_name(role::auditor))
     return field_error(errc::invalid_argument, "/role",
                        "expected administrator, operator or auditor");

@@ -10,7 +10,6 @@ namespace {
 
 constexpr std::uint32_t operation_encrypt = 0x1F; // KMIP 1.2, 9.1.3.2.27
 constexpr std::uint32_t operation_decrypt = 0x20;
-constexpr std::size_t common_name_chars_max = 64; // RFC 5280, A.1: ub-common-name
 
 } // namespace
 
@@ -23,7 +22,7 @@ result<client_certificate_made> make_client_key(const make_client_certificate& c
   CUSTOS_TRY(const auto key, crypto::generate_p256());
   CUSTOS_TRY(auto sealed, seal(key.pkcs8_der(), client_private_key_label(call.provider)));
   auto request = crypto::undated_request();
-  request.common_name = ("custos-" + call.provider).substr(0, common_name_chars_max);
+  request.common_name = ("custos-" + call.provider).substr(0, crypto::common_name_chars_max);
   request.client_auth = true;
   client_certificate_made made;
   made.sealed_private_key = std::move(sealed.sealed);

@@ -12,7 +12,6 @@ constexpr std::uint8_t extension_version = 1;
 constexpr std::size_t part_bytes_max = 16384;
 constexpr std::size_t named_parts = 3;
 /// ub-common-name (RFC 5280, appendix A.1): a host id may be longer.
-constexpr std::size_t common_name_chars_max = 64;
 constexpr std::string_view certificate_key_label = "custos-ak-certificate-v1";
 constexpr std::size_t gcm_nonce_bytes = 12;
 constexpr std::size_t tag_bytes = 16;
@@ -50,7 +49,7 @@ result<crypto::certificate> issue_ak_certificate(const ak_identity& who, const c
   for (const auto& der : who.ek_chain)
     extension.part(der, 2);
   crypto::certificate_request request;
-  request.common_name = who.host.substr(0, common_name_chars_max); // for people
+  request.common_name = who.host.substr(0, crypto::common_name_chars_max); // for people
   request.not_before = who.not_before;
   request.not_after = who.not_after;
   request.extensions.push_back({ak_extension_oid, extension.take()});
