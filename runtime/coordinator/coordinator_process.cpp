@@ -8,6 +8,7 @@
 #include "actors/coordinator/rekey/key_history.hpp"
 #include "actors/coordinator/status/finding_board.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
+#include "actors/gateway/serving/call_record.hpp"
 #include "adapters/crypto/succession.hpp"
 #include "adapters/http/forwarded.hpp"
 #include "adapters/http/reversed.hpp"
@@ -334,14 +335,21 @@ result<void> coordinator_process::listen() {
                                      }));
   http::accept_forwarding_notes(*https, seat.note_key);
   add_metrics();
-  CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, [this] {
-               readiness state;
-               state.ready = audit_gauges->writable;
-               state.details = {{"name", options.name},
-                                {"role", "active"},
-                                {"audit", audit_gauges->writable ? "ok" : "cannot be written"}};
-               return state;
-             }));
+  const auto ready = [this] {
+    readiness state;
+    state.ready = audit_gauges->writable;
+    state.details = {{"name", options.name},
+                     {"role", "active"},
+                     {"audit", audit_gauges->writable ? "ok" : "cannot be written"}};
+    return state;
+  };
+  const auto check_client = [this, people = access->control().certified](
+                                const crypto::certificate& peer) -> result<void> {
+    if (gateway::proved_name(peer, anchors, now()) != peer.common_name())
+      return {};
+    return people->check_not_ended(peer);
+  };
+  CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, ready, check_client));
   CUSTOS_TRY(hook, webhook::start(pool, options.webhook, events->hub(), now));
   begin_to_serve();
   CUSTOS_CHECK(start_actor());

@@ -1,5 +1,7 @@
 // Connects the gateway actor to the node's other parts, and starts and stops it.
 
+#include "actors/gateway/serving/call_record.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/node/node_parts.hpp"
 #include "runtime/program/health_check.hpp"
 #include "runtime/program/log.hpp"
@@ -63,8 +65,14 @@ gateway::listener_plan node_process::listeners_at(const host_port& where) {
     return http::server::listen(pool, std::move(o), std::move(handle));
   };
   out.start_operations = [this](const http::tls_identity& identity) {
-    return start_ops_server(pool, options.common, identity, measured,
-                            [this] { return current_readiness(); });
+    const auto check_client = [this](const crypto::certificate& peer) -> result<void> {
+      if (gateway::proved_name(peer, {store->keys()->ca_certificate}, now()) != peer.common_name())
+        return {};
+      return protocol::check_not_withdrawn(peer, *config->load());
+    };
+    return start_ops_server(
+        pool, options.common, identity, measured, [this] { return current_readiness(); },
+        check_client);
   };
   out.api_drain_time = api_drain_time();
   out.operations_drain_time = operations_drain_time;

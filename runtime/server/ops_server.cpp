@@ -68,7 +68,8 @@ void add_last_backup(std::vector<metric_sample>& out, const std::string& of,
 
 result<std::unique_ptr<http::server>>
 start_ops_server(http::io_pool& pool, const common_options& options, const http::tls_identity& own,
-                 const metrics& m, std::function<readiness()> ready) {
+                 const metrics& m, std::function<readiness()> ready,
+                 withdrawal_check check_client) {
   if (options.ops_listen == "off")
     return std::unique_ptr<http::server>();
   const auto where = parse_listen(options.ops_listen);
@@ -86,13 +87,17 @@ start_ops_server(http::io_pool& pool, const common_options& options, const http:
   o.body_bytes_max = 1024;
   if (access.configured())
     o.tls = own;
-  const http::handler handle = [&m, access, ready = std::move(ready), now = system_clock_source()](
-                                   http::request&& request, const http::responder& respond) {
-    if (access.configured())
-      if (auto may = access.check(request, now()); !may)
-        return respond(http::problem(may.failure()));
-    respond(answer(request, m, ready));
-  };
+  const http::handler handle =
+      [&m, access, ready = std::move(ready), check_client = std::move(check_client),
+       now = system_clock_source()](http::request&& request, const http::responder& respond) {
+        if (access.configured())
+          if (auto may = access.check(request, now()); !may)
+            return respond(http::problem(may.failure()));
+        if (request.peer && check_client)
+          if (auto may = check_client(request.peer); !may)
+            return respond(http::problem(may.failure()));
+        respond(answer(request, m, ready));
+      };
   auto server = http::server::listen(pool, o, handle);
   if (!server && options.ops_listen == options.ops_listen_default) {
     log_warning("ops.default_port", {{"detail", server.failure().message + ": taking another"}});

@@ -30,10 +30,14 @@ struct readiness {
   std::vector<std::pair<std::string, std::string>> details;
 };
 
+/// Fails for a client certificate that the site has issued and withdrawn.
+using withdrawal_check = std::function<result<void>(const crypto::certificate&)>;
+
 /// `own` is shown where it is HTTPS. Empty if the options say "off". When somebody else has the
 /// port that is the program's default, another one is taken, so that it starts all the same.
 result<std::unique_ptr<http::server>>
 start_ops_server(http::io_pool& pool, const common_options& options, const http::tls_identity& own,
-                 const metrics& m, std::function<readiness()> ready);
+                 const metrics& m, std::function<readiness()> ready,
+                 withdrawal_check check_client = {});
 
 } // namespace custos::runtime

@@ -3,6 +3,7 @@
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/people/privileges.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -124,6 +125,15 @@ std::string_view administrators::role_of(std::string_view name) const {
     return trusted_admin_role;
   const auto given = now->given.find(name);
   return given != now->given.end() && given->second.is_operator ? operator_role : auditor_role;
+}
+
+result<void> administrators::check_not_ended(const crypto::certificate& one) const {
+  const auto now = state_.load();
+  if (const auto found = now->given.find(one.common_name());
+      found != now->given.end() && !found->second.may)
+    return field_error(errc::forbidden, "client certificate",
+                       found->first + " was removed. Ask an administrator for a new login");
+  return protocol::check_not_withdrawn(one, *now->principals);
 }
 
 result<void> administrators::give(const std::string& name, const given_access& access) {

@@ -7,6 +7,7 @@
 // may read, from a snapshot.
 
 #include "actors/coordinator/snapshot_cell.hpp"
+#include "adapters/crypto/x509.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/config.hpp"
 
@@ -49,6 +50,8 @@ public:
   [[nodiscard]] given_by_name given() const;
   /// Returns the built-in role of this name, or an empty text if it has no access.
   [[nodiscard]] std::string_view role_of(std::string_view name) const;
+  /// Fails if a certificate of the site was withdrawn, or if its owner was removed here.
+  [[nodiscard]] result<void> check_not_ended(const crypto::certificate& one) const;
 
   /// Remembers, until a restart, that this name has called with a certificate that ends then.
   /// Any thread may call it.

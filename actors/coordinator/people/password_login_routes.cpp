@@ -19,12 +19,12 @@ result<json::object> take_secret_body(call& c) {
   return body;
 }
 
-/// Reads "secret". Fails if there is also a "code" that does not fit it.
+/// Reads "secret". Fails if there is also a "code" that does not fit it. That code is used up.
 result<second_factor> read_new_factor(json::object& body, std::int64_t now) {
   CUSTOS_TRY(auto secret, body.secret_string("secret", factor_secret_chars));
   CUSTOS_TRY(auto factor, second_factor_of(std::move(secret)));
   CUSTOS_TRY(const auto code, body.optional_string("code", factor_code_digits));
-  if (auto trial = factor; code && !try_code(trial, *code, now))
+  if (code && !try_code(factor, *code, now))
     return field_error(
         errc::invalid_argument, "/code",
         "the code does not fit the secret. Check the secret in your app, and the clocks");
