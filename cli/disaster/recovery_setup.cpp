@@ -1,6 +1,8 @@
 #include "cli/disaster/recovery_setup.hpp"
 
 #include "adapters/files/files.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/confirm.hpp"
 #include "cli/disaster/disaster_commands.hpp"
@@ -17,8 +19,9 @@ namespace custos::cli {
 struct recovery_key_setting {
   std::string recipient; ///< The public key in PEM. It is empty while daily backups are off.
   std::vector<std::string> secret_on; ///< The servers that still store the secret.
+  std::vector<std::string> secret_on_removed;
 };
-BOOST_DESCRIBE_STRUCT(recovery_key_setting, (), (recipient, secret_on))
+BOOST_DESCRIBE_STRUCT(recovery_key_setting, (), (recipient, secret_on, secret_on_removed))
 
 namespace {
 
@@ -78,6 +81,25 @@ result<void> set_recovery_secret(session& s) {
                          (is_stored_here ? "?secret-on=" + segment(runtime::machine_name()) : ""),
                      boost::json::object{{"recipient", key.public_pem()}}));
   return {};
+}
+
+result<void> replace_exposed_secret(session& s) {
+  CUSTOS_TRY(const auto setting, or_empty_without_route(read_recovery_setting(s)));
+  const auto& servers =
+      setting.secret_on_removed.empty() ? setting.secret_on : setting.secret_on_removed;
+  if (setting.recipient.empty() || servers.empty())
+    return {};
+  const auto where = text::printable(text::joined(servers));
+  if (setting.secret_on_removed.empty() && !shows_secrets(s)) {
+    s.warn("the recovery secret is on " + where +
+           ", and will open the new keys too. If it may be "
+           "stolen, run `custos backup enable --replace` and rekey again");
+    return {};
+  }
+  s.warn("the recovery secret was on " + where +
+         ", so it is replaced. Earlier backups still need the old one");
+  CUSTOS_CHECK(retire_default_passphrase());
+  return set_recovery_secret(s);
 }
 
 bool shows_secrets(const session& s) {

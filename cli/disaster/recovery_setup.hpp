@@ -16,6 +16,10 @@ bool shows_secrets(const session& s);
 /// is shown and not stored. Otherwise the default passphrase file holds it.
 result<void> set_recovery_secret(session& s);
 
+/// Replaces the secret if a server stores it, or did when it was removed. A script may depend on a
+/// secret that is on a current server, so it only gets a warning then.
+result<void> replace_exposed_secret(session& s);
+
 /// Returns whether daily backups are on, and which servers store the secret.
 result<protocol::daily_backups_overview> read_daily_backups(session& s);
 

@@ -5,6 +5,7 @@
 #include "cli/cluster/node_names.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/confirm.hpp"
+#include "cli/disaster/recovery_setup.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/rekey/key_switch.hpp"
 #include "cli/setup/context.hpp"
@@ -95,6 +96,7 @@ result<void> begin_rekey(session& s, bool yes) {
                       "This replaces the site's keys. All other logins and all tokens stop "
                       "working, and hosts with a bound root disk need a new initramfs. Passwords "
                       "and second factors keep working until you replace them."));
+  CUSTOS_CHECK(replace_exposed_secret(s));
   const auto switched = switch_keys(s);
   // The answer can be lost although the rekey was committed.
   const auto install = [&]() -> result<void> {

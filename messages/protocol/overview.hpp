@@ -80,8 +80,10 @@ struct daily_backups_overview {
   bool are_on = false;
   std::vector<std::string> secret_on = {}; ///< The servers that store the recovery secret.
   std::vector<backup_night> nights = {};   ///< The last one of each server.
+  /// The servers that stored the secret when they were removed.
+  std::optional<std::vector<std::string>> secret_on_removed = {};
 };
-BOOST_DESCRIBE_STRUCT(daily_backups_overview, (), (are_on, secret_on, nights))
+BOOST_DESCRIBE_STRUCT(daily_backups_overview, (), (are_on, secret_on, nights, secret_on_removed))
 
 struct certificate_overview {
   std::string kind, name;

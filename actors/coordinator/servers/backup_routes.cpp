@@ -36,16 +36,20 @@ boost::json::object shown_recovery(const rooms& in) {
        in.group == nullptr ? group_status().coordinators : in.group->status().coordinators)
     if (setting.secret_on.contains(one.name))
       servers.emplace_back(one.name);
-  return {{"recipient", setting.public_key}, {"secret_on", std::move(servers)}};
+  boost::json::object out{{"recipient", setting.public_key}, {"secret_on", std::move(servers)}};
+  if (const auto gone = removed_secret_holders(in); !gone.empty())
+    out["secret_on_removed"] = boost::json::array(gone.begin(), gone.end());
+  return out;
 }
 
 async<> set_recovery_key(const rooms& in, call& c, gateway::backup_recipient key) {
   c.about.object = key.thumbprint;
   const auto server = c.request.query.find("secret-on");
   co_return in.known->change_recovery([&](recovery_setting& setting) {
-    setting.public_key = key.key.public_pem();
+    if (std::exchange(setting.public_key, key.key.public_pem()) != key.key.public_pem())
+      setting.secret_on.clear(); // The servers have only the former secret.
     if (server != c.request.query.end() && is_object_name(server->second))
-      setting.secret_on = {server->second};
+      setting.secret_on.insert(server->second);
   });
 }
 

@@ -86,6 +86,9 @@ async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
     warnings.push_back("the key of " + leaving.name + " keeps an administrator's rights, because " +
                        obstacle);
   }
+  if (in.known->recovery().secret_on.contains(leaving.name))
+    warnings.push_back("the recovery secret is on " + leaving.name +
+                       ". Replace it with `custos backup enable --replace`, or with a rekey");
   const auto root = root_on(leaving);
   if (in.access.certified->principals()->principals.contains(root)) {
     const auto nodes = asked_nodes(in, c);
@@ -96,6 +99,18 @@ async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
           root + "` when they answer");
   }
   co_return warnings;
+}
+
+std::vector<std::string> removed_secret_holders(const rooms& in) {
+  std::vector<std::string> out;
+  if (in.group == nullptr)
+    return out;
+  const auto servers = in.group->status().coordinators;
+  const auto setting = in.known->recovery();
+  for (const auto& name : setting.secret_on)
+    if (std::ranges::count(servers, name, &group_coordinator::name) == 0)
+      out.push_back(name);
+  return out;
 }
 
 async<reply> log_in_locally(const rooms& in, call& c) {

@@ -17,6 +17,9 @@ async<> check_joining_key(const rooms& in, const call& c);
 async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
                                                      group_coordinator leaving);
 
+/// Returns the servers that stored the recovery secret when they left the site.
+std::vector<std::string> removed_secret_holders(const rooms& in);
+
 /// Issues a login for root on the server whose coordinator key the caller holds, in place of the
 /// last one. Fails for any other caller.
 async<reply> log_in_locally(const rooms& in, call& c);

@@ -95,6 +95,10 @@ void judge_backups(const protocol::overview& site, std::int64_t now, site_findin
   }
   for (const auto& night : last_nights(site))
     judge_night(night, now, out);
+  if (daily->secret_on_removed)
+    out.push_back({.code = "secret-on-removed-server",
+                   .subjects = *daily->secret_on_removed,
+                   .remedy = "custos backup enable --replace"});
   if (!daily->secret_on.empty())
     out.push_back({.code = "secret-on-server",
                    .subjects = daily->secret_on,

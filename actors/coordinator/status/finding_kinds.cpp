@@ -156,6 +156,8 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "Server {subjects} has reported no daily backup since {time}."},
     {"daily-backups-off", severity::notice, passes, "Daily backups", own, "Daily backups are off.",
      "off"},
+    {"secret-on-removed-server", severity::warning, passes, "Backup secret", own,
+     "The secret that opens all backups was on {subjects}, which has left the site."},
     {"secret-on-server", severity::notice, passes, "Backup secret", own,
      "The secret that opens all backups is stored on {subjects}. Move "
      "/root/.config/custos/backup-passphrase to a safe place.",

@@ -16,6 +16,7 @@
 #include "actors/coordinator/inventory/member_documents.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
+#include "actors/coordinator/servers/coordinator_keys.hpp"
 #include "actors/coordinator/status/certificate_list.hpp"
 #include "actors/coordinator/status/node_overviews.hpp"
 #include "actors/coordinator/status/site_findings.hpp"
@@ -285,6 +286,8 @@ void add_coordinators(const rooms& in, privilege_set may, protocol::overview& to
   auto& listed = to.coordinators.emplace();
   auto& daily = to.daily_backups.emplace();
   daily.are_on = !recovery.public_key.empty();
+  if (auto gone = removed_secret_holders(in); !gone.empty() && may.has(p::back_up))
+    daily.secret_on_removed = std::move(gone);
   for (const auto& one : in.group->status().coordinators) {
     listed.push_back({one.name, one.url, one.is_active, one.votes, one.answers});
     if (recovery.secret_on.contains(one.name) && may.has(p::back_up))
