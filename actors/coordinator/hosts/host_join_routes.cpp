@@ -12,6 +12,7 @@
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/inventory/audit_details.hpp"
 #include "actors/coordinator/inventory/member_documents.hpp"
+#include "actors/coordinator/people/token_creators.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"

@@ -1,4 +1,6 @@
 #include "actors/gateway/serving/router.hpp"
+
+#include "actors/audit/open_changes.hpp"
 #include "messages/version.hpp"
 
 #include <algorithm>

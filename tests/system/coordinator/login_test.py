@@ -52,8 +52,9 @@ class NewSite(unittest.TestCase):
         second = self.token("admin", "token", "bob")
         self.assertEqual(self.on_laptop("ann", "login", second).returncode, 73)
         self.assertEqual(self.on_laptop("bob", "login", "https://127.0.0.1", second).returncode, 0)
-        for name in ("ann", "coordinator"):
-            self.assertIn("has access already", self.stack.custos("admin", "token", name, check=False).stderr)
+        for name, why in (("ann", "has access already"), ("coordinator", "reserved"),
+                          ("anonymous", "reserved"), ("a" * 65, "a certificate takes 64")):
+            self.assertIn(why, self.stack.custos("admin", "token", name, check=False).stderr)
 
     def test_a_removed_login_does_not_come_back(self):
         used, spare = (self.token("admin", "token", "dan") for _ in range(2))

@@ -20,6 +20,18 @@ std::string told(const std::string& before, const std::string& after) {
 
 } // namespace
 
+TEST(appended_changes, form_one_object_and_earlier_records_with_several_are_read) {
+  std::string detail = "task 1f:prod";
+  append_change(detail, "uses", nullptr, 2);
+  append_change(detail, "hosts", nullptr, "{web}");
+  EXPECT_EQ(detail, R"(task 1f:prod {"changes":{"uses":{"from":null,"to":2},)"
+                    R"("hosts":{"from":null,"to":"{web}"}}})");
+  const auto earlier = config_change_of(R"({"changes":{"a":{"from":1,"to":2}}} )"
+                                        R"({"changes":{"b":{"from":3,"to":4}}})");
+  ASSERT_EQ(earlier.members.size(), 2U);
+  EXPECT_EQ(earlier.members.back().to, 4);
+}
+
 TEST(config_changes, name_the_members_that_differ) {
   EXPECT_EQ(told(R"({"access":{"images":[],"hosts":["a"]},"limits":{"burst":1}})",
                  R"({"access":{"images":["web"],"hosts":["a"]},"mode":"cached"})"),

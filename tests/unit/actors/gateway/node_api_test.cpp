@@ -1225,7 +1225,7 @@ TEST_F(node_api_test, issues_join_tokens_on_record) {
   EXPECT_EQ(json_of(a).at("token").as_string(), "token-1");
   EXPECT_EQ(services.tokens.front(),
             (std::pair<std::uint32_t, std::string>{86400, "https://n1:443"}));
-  ASSERT_EQ(services.audit.size(), 2U);
+  ASSERT_EQ(services.audit.size(), 1U);
   for (const auto& record : services.audit)
     EXPECT_EQ(record.detail.find("token-1"), std::string::npos) << "a token is a secret";
 }
