@@ -319,6 +319,7 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
     co_return respond(contract_error(begun.failure()));
   }
   c.run = *std::move(begun);
+  c.describe_change = nullptr; // The task is stored, and finish() covers its end.
   begin_change(what, c);
   c.nodes.work_for(c.run);
   c.about.action = what.name;

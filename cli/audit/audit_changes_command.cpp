@@ -49,7 +49,6 @@ void print_sentences(const session& s, std::vector<logged_change> changes, bool 
 result<void> show_changes(session& s, const changes_arguments& a) {
   const auto now = runtime::system_clock_source()();
   audit::record_query query;
-  query.outcome = "ok";
   CUSTOS_TRY(query.since, record_time_of("--since", a.since, now));
   change_list found;
   CUSTOS_TRY(auto nodes, sources_of(s, {.node = "", .directory = "", .site = true}));

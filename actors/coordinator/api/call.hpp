@@ -1,6 +1,7 @@
 #pragma once
 // One call of the API while it is served, and how it ends.
 
+#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/people/privileges.hpp"
 #include "actors/coordinator/servers/cluster_nodes.hpp"
 #include "actors/gateway/serving/router.hpp"
@@ -63,6 +64,17 @@ struct call : gateway::routed_request {
   [[nodiscard]] std::string at(std::string_view name) const {
     const auto found = path.find(name);
     return found == path.end() ? std::string() : found->second;
+  }
+  /// Adds values to the call's record. If they are added before the change is stored, they also
+  /// outlast a crash.
+  void note_changes(std::vector<audit::member_change> members) {
+    audit::append_changes(about.detail, std::move(members));
+    intends({about});
+  }
+  void note_change(std::string member, boost::json::value from, boost::json::value to) {
+    std::vector<audit::member_change> one;
+    one.push_back({std::move(member), std::move(from), std::move(to)});
+    note_changes(std::move(one));
   }
   /// Returns an empty reply, or {"warnings": [...]} if the caller has asked with ?report=true.
   [[nodiscard]] reply reports(const std::vector<std::string>& warnings) const {

@@ -140,8 +140,7 @@ async<bj::object> decide_at_node(const call& c, member node, const char* verb,
 void record_approval(call& c, const bj::object& approved) {
   using protocol::approval_grants;
   const auto& overruled = json::object_of(approved, name_of<&approval_grants::overruled>);
-  audit::append_changes(
-      c.about.detail,
+  c.note_changes(
       {{"approved_boot", nullptr, json::value_of(approved, name_of<&approval::id>)},
        {"image", nullptr, json::value_of(approved, name_of<&approval::image>)},
        {"moved_from", nullptr, json::value_of(approved, name_of<&approval_grants::from_image>)},
@@ -200,9 +199,9 @@ async<reply> reject_waiting_boot(call& c, bj::object body) {
   CUSTOS_CO_TRY(auto answer, co_await decide_at_node(c, *found.node, "/reject", bodies));
   if (!found.question.change.empty())
     answer["change"] = found.question.change;
-  audit::append_changes(c.about.detail, {{"rejected_boot", nullptr, json::value_of(answer, "id")},
-                                         {"reason", nullptr, json::value_of(body, "reason")},
-                                         {"change", nullptr, json::value_of(answer, "change")}});
+  c.note_changes({{"rejected_boot", nullptr, json::value_of(answer, "id")},
+                  {"reason", nullptr, json::value_of(body, "reason")},
+                  {"change", nullptr, json::value_of(answer, "change")}});
   co_return answer;
 }
 
@@ -215,7 +214,7 @@ result<void> check_boot_id(const call& c) {
 }
 
 async<reply> withdraw(call& c) {
-  audit::append_change(c.about.detail, "approved_boot", bj::string(c.at("boot")), nullptr);
+  c.note_change("approved_boot", bj::string(c.at("boot")), nullptr);
   const auto said = co_await withdraw_boot(c.nodes, c.at("host"), c.at("boot"));
   if (!said && !(c.runs_again() && said.failure().code == errc::not_found))
     co_return said.failure();

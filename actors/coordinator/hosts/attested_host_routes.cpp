@@ -142,7 +142,7 @@ async<reply> forget_tpm(const rooms& in, call& c) {
   cluster::editable<host_binding> forgotten(known.binding);
   if (known.has_identities)
     forgotten->quarantined = false;
-  audit::append_changes(c.about.detail, forgotten_binding(forgotten.document()));
+  c.note_changes(forgotten_binding(forgotten.document()));
   const bool has_left =
       !trusted_host(*in.known, host) && (known.bound().removed || known.quarantined().removed);
   if (has_left) {
@@ -256,7 +256,7 @@ void add_attested_host_operations(operations& to, const rooms& in) {
         std::vector<audit::member_change> changes{{"quarantined", done.was_on, wanted.on}};
         if (wanted.reason)
           changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
-        audit::append_changes(c.about.detail, std::move(changes));
+        c.note_changes(std::move(changes));
         if (done.was_on && wanted.on)
           if (const auto noted = note_repeated_quarantine(in, c, wanted); !noted)
             add_warning(c.nodes, "an undo of the earlier quarantine will not warn of this one: " +

@@ -181,7 +181,7 @@ result<void> enter(const rooms& in, call& c, const join_facts& facts) {
   auto changes = member_difference(facts.entry ? &*facts.entry : nullptr, &host);
   if (!facts.entry)
     changes.push_back({"cluster", nullptr, bj::string(host.cluster)});
-  audit::append_changes(c.about.detail, std::move(changes));
+  c.note_changes(std::move(changes));
   return {};
 }
 
@@ -272,7 +272,7 @@ async<> admit_joining_host(const rooms& in, call& c, const join_request& asked,
     added.failure().message.insert(0, "the host cannot be added to the group " + token.host_group +
                                           ", so join again later: ");
   else if (facts.enters_group)
-    audit::append_change(c.about.detail, "host_group", nullptr, bj::string(token.host_group));
+    c.note_change("host_group", nullptr, bj::string(token.host_group));
   co_return added;
 }
 
@@ -284,8 +284,7 @@ async<reply> join(const rooms& in, call& c) {
   const auto entry = trusted_host(*in.known, asked.host.id);
   CUSTOS_CO_TRY(const auto use, use_token(in, asked, entry, c.request.peer.fingerprint()));
   asked.host.cluster = use.token.cluster;
-  audit::append_change(c.about.detail, "token", nullptr, bj::string(token_id(secret)));
-  c.intends({c.about});
+  c.note_change("token", nullptr, bj::string(token_id(secret)));
   bool is_spent = !use.token.first;
   const auto admitted = co_await admit_joining_host(in, c, asked, use.token, is_spent);
   if (!admitted && !is_spent)

@@ -120,9 +120,8 @@ async<reply> replace_tpm(const rooms& in, call& c) {
     CUSTOS_CO_CHECK(moved);
     // An agent that runs under another name is refused as unknown, and not for its TPM.
     has_another = has_another || (!known.binding.empty() && !known.is_bound_to(tpm));
-    audit::append_change(c.about.detail, "ek_spki_sha256",
-                         json::value_of(known.binding, "ek_spki_sha256"),
-                         bj::string(tpm.keys.front()));
+    c.note_change("ek_spki_sha256", json::value_of(known.binding, "ek_spki_sha256"),
+                  bj::string(tpm.keys.front()));
     auto writes =
         known.binding.empty() ? plan_admission(known, tpm, false) : plan_new_tpm(known, tpm);
     writes.insert(writes.begin(), moved->writes.begin(), moved->writes.end());
@@ -258,7 +257,7 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
 async<reply> rename_member(const rooms& in, call& c, const std::string& to,
                            std::map<std::string, host_rules>* earlier) {
   CUSTOS_CO_TRY(const auto host, entry_of(*in.known, c, to));
-  audit::append_change(c.about.detail, "id", bj::string(c.at("member")), bj::string(to));
+  c.note_change("id", bj::string(c.at("member")), bj::string(to));
   c.run->change().operation = "custos:Hosts.rename";
   c.run->change().object = c.at("cluster") + "/" + c.at("member") + "/" + to;
   bool keeps_keys = false;

@@ -1,6 +1,5 @@
 // Routes that create, list and revoke tokens, and the one that redeems a token of `custos login`.
 
-#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/indirect_effects.hpp"
@@ -69,13 +68,13 @@ async<reply> make_host_token(const rooms& in, call& c) {
                                       "the token makes TPMs trusted"));
     CUSTOS_CO_CHECK(
         require_privilege(c, privilege::manage_trusted_hosts, "the token admits hosts"));
-    audit::append_change(c.about.detail, "vouches_for_tpm", nullptr, true);
+    c.note_change("vouches_for_tpm", nullptr, true);
   }
   if (!asked.host_group.empty()) {
     CUSTOS_CO_CHECK(
         require_privilege(c, privilege::manage_kms_trust, "the token changes a host group"));
     CUSTOS_CO_CHECK(co_await authorities_with_group(in, asked.host_group));
-    audit::append_change(c.about.detail, "host_group", nullptr, bj::string(asked.host_group));
+    c.note_change("host_group", nullptr, bj::string(asked.host_group));
   }
   const auto now = in.now();
   CUSTOS_CO_TRY(const auto secret,
@@ -84,13 +83,13 @@ async<reply> make_host_token(const rooms& in, call& c) {
                     {asked.hosts, !c.may.has(privilege::manage_trusted_hosts),
                      !c.may.has(privilege::manage_kms_trust), asked.vouches_for_tpm}));
   if (!asked.hosts.empty())
-    audit::append_change(c.about.detail, "hosts", nullptr, bj::string(asked.hosts));
+    c.note_change("hosts", nullptr, bj::string(asked.hosts));
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
   const protocol::issued_token out{text, token_id(secret.reveal_secret()),
                                    timestamp(now + asked.life_s)};
-  audit::append_change(c.about.detail, "uses", nullptr, asked.uses);
-  audit::append_change(c.about.detail, "expires", nullptr, bj::string(out.expires));
-  audit::append_change(c.about.detail, "token", nullptr, bj::string(out.id));
+  c.note_change("uses", nullptr, asked.uses);
+  c.note_change("expires", nullptr, bj::string(out.expires));
+  c.note_change("token", nullptr, bj::string(out.id));
   co_return protocol::encode(out);
 }
 
@@ -146,15 +145,14 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
   if (!is_free)
     co_return name_was_used(asked.name);
   const auto now = in.now();
-  c.intends({c.about});
+  c.note_change("role", nullptr, bj::string(asked.limits.role));
   CUSTOS_CO_TRY(const auto secret,
                 in.joining->tokens->issue(nodes.all().front().cluster, asked.life_s, 1, now,
                                           asked.name, {}, c.principal, asked.limits));
-  audit::append_change(c.about.detail, "role", nullptr, bj::string(asked.limits.role));
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
   protocol::issued_token out{text, token_id(secret.reveal_secret()), timestamp(now + asked.life_s)};
-  audit::append_change(c.about.detail, "expires", nullptr, bj::string(out.expires));
-  audit::append_change(c.about.detail, "token", nullptr, bj::string(out.id));
+  c.note_change("expires", nullptr, bj::string(out.expires));
+  c.note_change("token", nullptr, bj::string(out.id));
   out.warnings = other_invitations(*in.joining->tokens, asked, now);
   co_return protocol::encode(out);
 }

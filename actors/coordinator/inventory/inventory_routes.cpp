@@ -65,7 +65,7 @@ void record_added(const rooms& in, call& c, const std::vector<member>& added) {
   for (const auto& m : added) {
     c.about.object = m.cluster + "/" + m.id;
     c.about.detail = task;
-    audit::append_changes(c.about.detail, member_difference(nullptr, &m));
+    c.note_changes(member_difference(nullptr, &m));
     if (&m != &added.back())
       in.audit(c.about.ended(result<void>()));
   }
@@ -165,7 +165,7 @@ async<reply> remove_member(const rooms& in, call& c) {
   const auto cluster = c.at("cluster");
   const auto found = member_of_call(in, c);
   if (found)
-    audit::append_changes(c.about.detail, member_difference(&*found, nullptr));
+    c.note_changes(member_difference(&*found, nullptr));
   if (found && in.known->cluster(cluster, cluster_type::trusted))
     co_return co_await remove_host(in, c, *found);
   if (!found && is_host_name(c.at("member")) && !trusted_host(*in.known, c.at("member")) &&
@@ -221,7 +221,7 @@ void add_configured_members(operations& to, const rooms& in, const std::string& 
       [&in](call& c, const member& m) -> async<reply> {
         CUSTOS_CO_TRY(const auto before, member_of_call(in, c));
         CUSTOS_CO_CHECK(in.known->change_member(m));
-        audit::append_changes(c.about.detail, member_difference(&before, &m));
+        c.note_changes(member_difference(&before, &m));
         co_return reply();
       });
 }
@@ -240,7 +240,7 @@ void add_inventory_operations(operations& to, const rooms& in) {
       {"POST", clusters, "custos:Clusters.create", p::manage_inventory, "Adds a cluster", 201},
       read_cluster, [&in](call& c, const cluster_info& added) -> async<reply> {
         c.about.object = added.id;
-        audit::append_change(c.about.detail, "type", nullptr, cluster_type_name(added.type));
+        c.note_change("type", nullptr, cluster_type_name(added.type));
         if (!c.runs_again() || !in.known->cluster(added.id, added.type))
           CUSTOS_CO_CHECK(in.known->add_cluster(added));
         co_return reply(added.id);

@@ -104,7 +104,7 @@ async<reply> finish_revocation_change(const rooms& in, call& c, bool is_revoked,
     std::vector<audit::member_change> changes{{"revoked", !is_revoked, is_revoked}};
     if (!reason.empty())
       changes.push_back({"reason", nullptr, bj::string(reason)});
-    audit::append_changes(c.about.detail, std::move(changes));
+    c.note_changes(std::move(changes));
   }
   co_await in.authorities.bring_up_to_date(c.run, c.at("cluster"), 1);
   bj::object out;
@@ -150,8 +150,7 @@ async<reply> forget_registered_key(call& c, const std::string& host) {
   if (!forgotten)
     co_return failure_of(outcomes).value_or(make_error(errc::unavailable, "no node has answered"));
   if (*forgotten != 0)
-    audit::append_change(c.about.detail, "forgotten_at", bj::value(),
-                         bj::value(host.empty() ? "all hosts" : host));
+    c.note_change("forgotten_at", bj::value(), bj::value(host.empty() ? "all hosts" : host));
   bj::object out;
   out["id"] = c.at("id");
   out["forgotten"] = *forgotten;

@@ -1,6 +1,5 @@
 // The operations that decide which machine has which keys: hand-over and admission.
 
-#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
@@ -68,8 +67,7 @@ void record_handover(call& c, const handover_request& asked) {
   const bj::value giver = bj::string(asked.from);
   const bj::value nobody;
   const auto* const member = asked.move ? "keys_moved_from" : "keys_from";
-  audit::append_change(c.about.detail, member, asked.undo ? giver : nobody,
-                       asked.undo ? nobody : giver);
+  c.note_change(member, asked.undo ? giver : nobody, asked.undo ? nobody : giver);
 }
 
 async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) {

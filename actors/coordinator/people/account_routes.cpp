@@ -2,7 +2,6 @@
 // password must not be.
 
 #include "actors/coordinator/people/account_routes.hpp"
-#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "adapters/json/json.hpp"
@@ -145,8 +144,7 @@ void add_user_operations(operations& to, const rooms& in) {
         c.about.object = given.name;
         CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
         const auto now = in.now();
-        audit::append_change(c.about.detail, "roles", nullptr, bj::value_from(given.roles));
-        c.intends({c.about});
+        c.note_change("roles", nullptr, bj::value_from(given.roles));
         CUSTOS_CO_CHECK(
             in.access.users->add({given.name, given.roles, std::move(record), now, now}));
         co_return reply(given.name);
@@ -169,10 +167,8 @@ void add_user_operations(operations& to, const rooms& in) {
           "Sets what roles a user has; ends their sessions"},
          read_roles, [&in](call& c, std::vector<std::string>& roles) -> async<reply> {
            CUSTOS_CO_CHECK(check_has_no_login(in.access, c.at("user")));
-           audit::append_change(c.about.detail, "roles",
-                                recorded_roles(*in.access.users, c.at("user")),
-                                bj::value_from(roles));
-           c.intends({c.about});
+           c.note_change("roles", recorded_roles(*in.access.users, c.at("user")),
+                         bj::value_from(roles));
            CUSTOS_CO_CHECK(in.access.users->set_roles(c.at("user"), std::move(roles), in.now()));
            in.access.sessions->close_all(c.at("user"));
            co_return reply();
@@ -181,8 +177,7 @@ void add_user_operations(operations& to, const rooms& in) {
           "Removes a local user; ends their sessions and join tokens"},
          [&in](call& c) -> async<reply> {
            CUSTOS_CO_CHECK(check_has_no_login(in.access, c.at("user")));
-           audit::append_change(c.about.detail, "roles",
-                                recorded_roles(*in.access.users, c.at("user")), nullptr);
+           c.note_change("roles", recorded_roles(*in.access.users, c.at("user")), nullptr);
            if (in.joining && in.access.users->user(c.at("user")))
              CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(c.at("user")));
            const auto done = in.access.users->remove(c.at("user"));
@@ -213,17 +208,16 @@ void add_role_operations(operations& to, const rooms& in) {
   to.act({"PUT", roles_path + "/{role}", "role.put", p::manage_users,
           "Makes a role, or sets its privileges; counts from the next call of whoever has it"},
          read_privileges, [&in](call& c, const privilege_set& may) -> async<reply> {
-           audit::append_change(c.about.detail, "privileges",
-                                recorded_privileges(*in.access.users, c.at("role")),
-                                privilege_names(may));
+           c.note_change("privileges", recorded_privileges(*in.access.users, c.at("role")),
+                         privilege_names(may));
            CUSTOS_CO_CHECK(in.access.users->put_role(c.at("role"), may));
            co_return reply();
          });
   to.act({"DELETE", roles_path + "/{role}", "role.remove", p::manage_users,
           "Removes a role that no user has"},
          [&in](call& c) -> async<reply> {
-           audit::append_change(c.about.detail, "privileges",
-                                recorded_privileges(*in.access.users, c.at("role")), nullptr);
+           c.note_change("privileges", recorded_privileges(*in.access.users, c.at("role")),
+                         nullptr);
            CUSTOS_CO_CHECK(in.access.users->remove_role(c.at("role")));
            co_return reply();
          });

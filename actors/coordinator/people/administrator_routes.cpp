@@ -3,7 +3,6 @@
 
 #include "actors/coordinator/people/administrator_routes.hpp"
 
-#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/people/account_routes.hpp"
 #include "actors/coordinator/people/credentials.hpp"
@@ -244,8 +243,7 @@ async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& no
                        const std::string& name) {
   const auto before = in.access.certified->principals();
   if (before->principals.contains(name))
-    audit::append_change(c.about.detail, "role", bj::string(role_at_coordinator(in, name)),
-                         nullptr);
+    c.note_change("role", bj::string(role_at_coordinator(in, name)), nullptr);
   // The tokens go first, because a repeated call would find no access left.
   const bool is_invited =
       has_token(in, [&name](const host_token& t) { return t.administrator == name; });
@@ -301,8 +299,7 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
   CUSTOS_CO_TRY(const auto certificate,
                 crypto::certificate_from_pem(as_bytes(std::string_view(pem->get_string()))));
   const auto role = given.is_operator ? operator_word : role_name(given.may);
-  audit::append_change(c.about.detail, "role", nullptr, bj::string(role));
-  c.intends({c.about});
+  c.note_change("role", nullptr, bj::string(role));
   const principal added{given.name, given.may};
   const auto document = cluster::encode_object(added);
   const auto made = co_await nodes.create(principal_kind, given.name, bj::serialize(document));

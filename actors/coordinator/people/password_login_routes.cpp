@@ -1,6 +1,5 @@
 // Routes for logging in with a password: one's own password, second factors, and the site's policy.
 
-#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/people/account_routes.hpp"
 #include "adapters/json/json.hpp"
 
@@ -53,7 +52,7 @@ async<reply> set_own_password(const rooms& in, call& c) {
   std::optional<second_factor> factor;
   if (body.has("secret")) {
     CUSTOS_CO_TRY(factor, read_new_factor(body, in.now()));
-    audit::append_change(c.about.detail, "second_factor", nullptr, true);
+    c.note_change("second_factor", nullptr, true);
   }
   CUSTOS_CO_CHECK(body.finish());
   CUSTOS_CO_CHECK(check_new_password(password.reveal_secret()));
@@ -110,8 +109,7 @@ async<reply> set_login_policy(const rooms& in, call& c, bool is_required) {
         user.name + " has no second factor, and cannot log in with a password until " +
         (user.has_login ? "they run `custos password`" : "you run `custos user second-factor`"));
   }
-  audit::append_change(c.about.detail, "require_second_factor", users.requires_second_factor(),
-                       is_required);
+  c.note_change("require_second_factor", users.requires_second_factor(), is_required);
   CUSTOS_CO_CHECK(users.require_second_factor(is_required));
   co_return c.reports(warnings);
 }

@@ -1,6 +1,5 @@
 // Routes that make the hosts of a trusted cluster follow the nodes of a trust authority.
 
-#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 
@@ -26,7 +25,7 @@ result<std::string> read_followed(const rooms& in, const call& c) {
 
 /// A host that does not answer is no failure, because it gets the services when it is back.
 async<reply> begin_following(const rooms& in, call& c, std::string authority) {
-  audit::append_change(c.about.detail, "follows", nullptr, bj::string(authority));
+  c.note_change("follows", nullptr, bj::string(authority));
   CUSTOS_CO_TRY(c.targets, co_await in.following.begin(c.run, c.at("cluster"), authority));
   bj::array pending;
   for (const auto& answer : c.targets)

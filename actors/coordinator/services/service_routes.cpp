@@ -1,6 +1,5 @@
 // The registries: which attestation and key provider services trusted clusters can use.
 
-#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/services/service_documents.hpp"
 
@@ -19,7 +18,7 @@ bj::string recorded_address(const service_info& s) {
 
 async<reply> register_service(const rooms& in, call& c, const service_info& s) {
   c.about.object = s.id;
-  audit::append_change(c.about.detail, "address", nullptr, recorded_address(s));
+  c.note_change("address", nullptr, recorded_address(s));
   const auto added = in.known->add_service(s);
   const auto there = in.known->service(s.type, s.id);
   if (!added && !(c.runs_again() && there && service_details(*there) == service_details(s)))
@@ -52,8 +51,7 @@ void add_service_operations(operations& to, const rooms& in) {
                "Forgets a registered service"},
               [&in, type](call& c) -> async<reply> {
                 if (const auto before = in.known->service(type, c.at("service")))
-                  audit::append_change(c.about.detail, "address", recorded_address(*before),
-                                       nullptr);
+                  c.note_change("address", recorded_address(*before), nullptr);
                 const auto removed = in.known->remove_service(type, c.at("service"));
                 if (!removed && !(c.runs_again() && removed.failure().code == errc::not_found))
                   co_return removed.failure();

@@ -1,6 +1,5 @@
 // Trusted clusters: which registered services their hosts should use.
 
-#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/changes/service_removal.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -129,7 +128,7 @@ async<reply> use_services(const rooms& in, call& c, const wanted_by_kind& kinds)
   bj::array all;
   for (const auto& [type, wanted] : kinds)
     all.insert(all.end(), wanted.ids.begin(), wanted.ids.end());
-  audit::append_change(c.about.detail, "added_services", nullptr, std::move(all));
+  c.note_change("added_services", nullptr, std::move(all));
   const std::function<result<void>(desired_services&)> add = [&](desired_services& d) {
     for (const auto& [type, wanted] : kinds) {
       auto added = add_to(ids_of_type(d, type), wanted);
@@ -167,8 +166,7 @@ void add_trusted_cluster_operations(operations& to, const rooms& in) {
          "The hosts of the cluster use these services", 201},
         [&in, type](call& c) { return read_wanted(c, *in.known, type); },
         [&in, type](call& c, const wanted_services& wanted) -> async<reply> {
-          audit::append_change(c.about.detail, "added_services", nullptr,
-                               bj::value_from(wanted.ids));
+          c.note_change("added_services", nullptr, bj::value_from(wanted.ids));
           CUSTOS_CO_TRY(auto said, co_await in.trusted.change(
                                        c.run, c.at("cluster"), [&](desired_services& d) {
                                          return add_to(ids_of_type(d, type), wanted);
