@@ -109,7 +109,7 @@ struct token_creator {
 /// Issuing side. Errors: errc::invalid_argument (url, life), errc::too_large (join_tokens_max).
 result<std::string> issue_join_token(node_store& node, const std::string& url, std::uint32_t life_s,
                                      crypto::unix_seconds now, const token_creator& by = {});
-/// Deletes the tokens whose creators have been removed since. Fails if the store does.
+/// Deletes the tokens whose creators are no longer administrators. Fails if the store does.
 result<void> revoke_orphaned_tokens(node_store& node, const config_snapshot& config);
 /// Returns the expiry times of this node's usable tokens by id. An id reveals nothing about a
 /// secret.

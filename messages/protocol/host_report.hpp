@@ -12,6 +12,9 @@ BOOST_DESCRIBE_STRUCT(rewrap_problem, (), (file, message))
 BOOST_DESCRIBE_STRUCT(rewrap_status, (),
                       (files, pending, failed, rewrapped, last_check, last_rewrap, next_check,
                        problems, error, unmoved_keys))
+inline bool keeps_empty(const rewrap_status& status, const void* member) {
+  return member != &status.unmoved_keys;
+}
 
 } // namespace custos
 

@@ -22,6 +22,8 @@ result<Document> holdings_in(std::string_view body) {
 async<http::response> list_locked_holders(const node_ports& ports, const routed_request& r,
                                           const attestation::trust_source& trust) {
   CUSTOS_CO_TRY(const auto asked, holdings_in<protocol::host_holdings>(r.request.body));
+  if (asked.hosts.empty())
+    co_return field_error(errc::invalid_argument, "/hosts", "expected at least one host");
   r.records_itself(); // Nothing changes, and the coordinator asks every minute.
   const auto config = ports.config->load();
   const keyprovider::indexed_config current{config, trust.of(config)};

@@ -83,8 +83,14 @@ systemctl stop custos-host; cp -a /var/lib/custos-host old-agent""")
 
         self.wait_result(LAPTOP, "custos cluster rekey", lambda done: "server remove n1" in done.stderr)
         self.wait_success(LAPTOP, "custos server remove n1")
+        self.assertIn("secret-on-removed-server",
+                      self.run_on(LAPTOP, "custos status --check", check=False).stdout)
         self.assert_fails(LAPTOP, "custos cluster rekey", "--yes")
-        self.run_on(LAPTOP, "custos cluster rekey --yes")
+        self.run_on(LAPTOP, "custos cluster rekey --yes --out rekeyed")
+        self.copy("n1", ".config/custos/backup-passphrase", LAPTOP, "stolen-secret")
+        verify = "custos backup verify rekeyed/*-cluster.* --passphrase-file"
+        self.assert_fails(LAPTOP, f"{verify} stolen-secret", "recovery secret")
+        self.run_on(LAPTOP, f"{verify} .config/custos/backup-passphrase")
         self.assertEqual(self.run_on(HOST, GET_KEY).stdout, self.key)
         self.assertEqual(self.site.custos("join-token list"), [], node_token)
         self.assertEqual([key["algorithm"] for key in self.site.custos("token keys")], ["ES384"])

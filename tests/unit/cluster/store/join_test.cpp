@@ -254,9 +254,16 @@ TEST_F(join, a_token_ends_with_the_access_of_its_creator) {
   for (const auto& by : {token_creator{"ann", 0}, token_creator{"ann", 7}, token_creator{"bob", 0}})
     ASSERT_TRUE(issue_join_token(*first, url, 600, now, by).ok());
   config_snapshot config;
+  for (const auto* const name : {"ann", "bob"})
+    config.principals[name] = {name, role::administrator};
   config.withdrawals["ann"] = {"ann", 7};
   ASSERT_TRUE(revoke_orphaned_tokens(*first, config).ok());
   EXPECT_EQ(list_join_tokens(*first, now)->size(), 2U);
+  config.principals["bob"] = {"bob", role::auditor};
+  ASSERT_TRUE(revoke_orphaned_tokens(*first, config).ok());
+  EXPECT_EQ(list_join_tokens(*first, now)->size(), 1U);
+  ASSERT_TRUE(revoke_orphaned_tokens(*first, config_snapshot()).ok());
+  EXPECT_EQ(list_join_tokens(*first, now)->size(), 0U);
 }
 
 TEST_F(join, the_certificate_must_be_for_our_key_and_name) {

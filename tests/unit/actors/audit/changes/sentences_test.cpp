@@ -10,7 +10,8 @@ namespace {
 
 logged_change recorded_change(const std::string& node, const std::string& action,
                               const std::string& object, const std::string& detail) {
-  return change_of(node, {1, "2026-12-21T13:00:00Z", {"ann", "", action, object, "ok", detail}});
+  const auto* const actor = action.starts_with("host.") ? "coordinator" : "ann";
+  return change_of(node, {1, "2026-12-21T13:00:00Z", {actor, "", action, object, "ok", detail}});
 }
 
 logged_change configured(const std::string& object, const std::string& changes) {
