@@ -13,7 +13,7 @@
 
 namespace custos::audit {
 
-/// The outcome in the record of a change that was interrupted.
+/// The outcome in the record of a change that a crash or a lost majority has interrupted.
 inline constexpr std::string_view unknown_outcome = "unknown";
 /// The action of such a record at a node, unless the route has described its change.
 inline constexpr const char* interrupted_call_action = "cluster.call";

@@ -57,6 +57,9 @@ std::string admission_in_words(const why_arguments& a, const bj::object& answer)
     return gets + " as far as is known. It is unknown whether " +
            text::printable(text::joined(unchecked)) +
            " has refused it or one of its keys: see `custos cluster status`.";
+  if (json::is_true(answer, "has_unreported_keys"))
+    return gets + " as far as is known. It does not answer or has not reported all its key files: "
+                  "see `custos status`.";
   return health.empty() ? gets + "."
                         : passes + "it is unknown whether the provider works." + see_provider;
 }

@@ -162,7 +162,7 @@ result<void> check_client_certificate(const key_server_arguments& a, const std::
   }
   CUSTOS_TRY(const auto key, key_for_request(folder / kmip_key_file));
   crypto::certificate_request subject;
-  subject.common_name = "custos-" + cluster;
+  subject.common_name = ("custos-" + cluster).substr(0, crypto::common_name_chars_max);
   CUSTOS_TRY(const auto request, crypto::make_csr_pem(subject, key));
   CUSTOS_CHECK(files::replace_file(kmip_request_file, as_bytes(request), 0644));
   return field_error(errc::invalid_argument, "--kmip-certificate",

@@ -26,7 +26,7 @@ struct logged_change {
   config_change details;
   std::string actor = {}; ///< Who has authenticated. It differs from `who` for the coordinator.
   std::string claimed_for = {}; ///< The person whom an actor other than the coordinator has named.
-  bool is_unconfirmed = false;  ///< A crash has interrupted it, so it may not have been made.
+  bool is_unconfirmed = false;  ///< It was interrupted, so it may not have been made.
 
   [[nodiscard]] bool is_configuration() const { return action.starts_with("config."); }
   /// Returns the action without its service's namespace: "Hosts.approve".

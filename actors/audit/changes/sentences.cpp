@@ -365,7 +365,7 @@ std::string caveats_of(const logged_change& change) {
   if (!change.claimed_for.empty())
     out += " (claiming to act for " + spoken_text(change.claimed_for) + ")";
   if (change.is_unconfirmed)
-    out += " (unconfirmed: the server stopped before it recorded the outcome)";
+    out += " (unconfirmed: it may not have taken effect)";
   return out;
 }
 

@@ -215,6 +215,17 @@ later<void> add_provider_health(cluster_nodes nodes, std::string provider, bj::o
   }
 }
 
+/// Withdraws a yes if a member has not reported all its keys, which the register may lack.
+void doubt_unreported_keys(const protocol::host_report& report, bj::object& answer) {
+  const bool is_complete =
+      !report.state.empty() && !report.unreadable_key_files &&
+      (!report.held_keys || report.held_keys->size() < protocol::reported_volumes_max);
+  if (is_complete || json::text_of(answer, "opens_its_keys") != "yes")
+    return;
+  answer["opens_its_keys"] = "unknown";
+  answer["has_unreported_keys"] = true;
+}
+
 /// As the node says that judged the host last. A host that has no token knows best why: nodes do
 /// not put on record what was refused before the host's key had proved whose it is.
 async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
@@ -234,6 +245,8 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
   add_key_answer(newest, said);
   if (json::is_true(newest, "gets_keys"))
     co_await add_provider_health(c.nodes, c.at("provider"), newest);
+  if (trusted_host(*in.known, c.at("host")))
+    doubt_unreported_keys(status, newest);
   // A node loses its newest verdicts in a crash.
   if (may_attest && status.state == "attested" && shows_failed_attestation(newest)) {
     CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));

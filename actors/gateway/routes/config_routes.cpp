@@ -6,6 +6,7 @@
 #include "actors/gateway/routes/preconditions.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "actors/gateway/serving/page_query.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/config_batch.hpp"
 
 #include <algorithm>
@@ -120,7 +121,11 @@ private:
   std::vector<write> writes_;
 };
 
-/// Makes a change, and records its writes if it succeeds.
+bool may_still_take_effect(const error& why) {
+  return why.check == checks::cluster_outcome_unknown || why.code == errc::timeout;
+}
+
+/// Makes a change, and records its writes unless it has surely failed.
 async<config_applied> apply_on_record(const node_ports& ports, const routed_request& r,
                                       config_command command, write_records& writes) {
   // Whoever could write one would know the key that secrets are sealed under from then on.
@@ -130,9 +135,15 @@ async<config_applied> apply_on_record(const node_ports& ports, const routed_requ
   command.operation_id = r.request.header_value("Custos-Operation-Id");
   command.actor = r.principal;
   r.intends(writes.records());
-  CUSTOS_CO_TRY(auto applied, co_await ports.call<config_applied>(std::move(command)));
+  auto applied = co_await ports.call<config_applied>(std::move(command));
+  if (!applied && may_still_take_effect(applied.failure()))
+    for (auto& record : writes.records()) {
+      record.outcome = audit::unknown_outcome;
+      ports.audit(std::move(record));
+    }
+  CUSTOS_CO_CHECK(applied);
   r.records_itself();
-  writes.complete(applied, written_by(ports, applied));
+  writes.complete(*applied, written_by(ports, *applied));
   for (auto& record : writes.records())
     ports.audit(std::move(record));
   co_return applied;

@@ -161,8 +161,12 @@ class Findings(BoundSiteTest):
         self.run_on(HOST, "cd /etc/custos/keys; cp -p data.ckek whole; truncate --size 40 data.ckek")
         self.assertIn(HOST, self.wait_check(WARNING, "key-files-unreadable").stdout)
         self.assertIn("data.ckek", self.run_on(HOST, "custos-host rewrap", check=False).stdout)
+        self.assertEqual(self.site.custos(f"provider why disk {HOST}")["opens_its_keys"], "unknown")
         self.run_on(HOST, "cd /etc/custos/keys; mv whole data.ckek")
         self.wait_check(0)
+        self.assertEqual(self.site.custos(f"provider why disk {HOST}")["opens_its_keys"], "yes")
+        self.run_on(HOST, "systemctl stop custos-host")
+        self.assertIn("as far as is known", self.run_on(LAPTOP, f"custos provider why disk {HOST}").stdout)
 
     def test_retire_check_sees_a_copy_that_the_agent_cannot_rewrap(self):
         self.set_up_new_site()

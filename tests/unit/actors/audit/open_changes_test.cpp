@@ -71,12 +71,15 @@ TEST_F(open_changes_test, stays_small_while_one_change_is_open) {
 
 TEST(interrupted_change, is_listed_as_unconfirmed) {
   logged_record logged;
-  logged.record = {"ann", "", "config.put", "host-groups/db", "unknown",
+  logged.record = {"ann",
+                   "",
+                   "config.put",
+                   "host-groups/db",
+                   "unknown",
                    R"(revision 0 {"requested":true,"changes":{"hosts":{"from":null,"to":["a"]}}})"};
   ASSERT_TRUE(is_change("n1", logged.record));
   EXPECT_EQ(sentence_of(change_of("n1", logged)),
-            "ann wrote host group db: hosts: a (unconfirmed: the server stopped before it recorded "
-            "the outcome)");
+            "ann wrote host group db: hosts: a (unconfirmed: it may not have taken effect)");
 }
 
 } // namespace custos::audit::open_changes_tests

@@ -1073,6 +1073,21 @@ TEST_F(node_api_test, writes_objects_and_answers_with_the_revision) {
   EXPECT_EQ(services.audit.back().outcome, "ok");
 }
 
+TEST_F(node_api_test, records_the_requested_values_if_it_does_not_see_what_was_stored) {
+  const auto put = [this] {
+    services.audit.clear();
+    as_administrator("PUT", "/config/v1/host-groups/db", R"({"hosts":["a"]})");
+    return services.audit.at(0).outcome + " " + services.audit.at(0).detail;
+  };
+  const std::string values = R"( {"requested":true,"changes":{"hosts":{"from":null,"to":["a"]}}})";
+  services.commands.reply = config_applied{12, "ab", true};
+  EXPECT_EQ(put(), "ok revision 12" + values);
+  auto lost = make_error(errc::unavailable, "there is no majority");
+  lost.check = "cluster-outcome-unknown";
+  services.commands.reply = lost;
+  EXPECT_EQ(put(), "unknown revision 0" + values);
+}
+
 TEST_F(node_api_test, records_for_whom_an_object_was_changed_and_how) {
   services.commands.reply = config_applied{12, "ab", true};
   services.written = {{object_kind::key_provider, "disk", "{}", "{}"}};
