@@ -16,14 +16,16 @@ WRITERS = 3
 
 
 class Kills(SmallSite):
+    numbers = itertools.count()
+
     def change_until_killed(self, process, port, path, body, dice):
         """Kills a server while several callers make changes, and returns the acknowledged names."""
         acknowledged, enough, count = [], threading.Event(), dice.randrange(1, 8)
 
         def write(connection):
             with contextlib.suppress(OSError, http.client.HTTPException):
-                while send(connection, f"PUT {path}{(name := next(self.names))}", body)[0] < 300:
-                    acknowledged.append(name)
+                while send(connection, f"PUT {path}c{(number := next(self.numbers))}", body)[0] < 300:
+                    acknowledged.append(f"c{number}")
                     if len(acknowledged) >= count:
                         enough.set()
         writers = [threading.Thread(target=write, args=(self.connect(port),)) for _ in range(WRITERS)]
@@ -36,8 +38,7 @@ class Kills(SmallSite):
         return set(acknowledged)
 
     def test_no_stored_change_lacks_its_record(self):
-        s, dice, acknowledged = self.stack, random.Random(1), set()
-        self.names = map("c{}".format, itertools.count())
+        s, dice, acknowledged, stored = self.stack, random.Random(1), set(), set()
         for _ in range(ARGUMENTS[0].kills // 2):
             acknowledged |= self.change_until_killed("n1", self.node, "/config/v1/host-groups/",
                                                      {"hosts": ["a"]}, dice)
@@ -46,9 +47,9 @@ class Kills(SmallSite):
             acknowledged |= self.change_until_killed("coordinator", self.coordinator, "/api/custos/v1/roles/",
                                                      {"privileges": ["Custos.ReadInventory"]}, dice)
             s.start_coordinator()
-            self.stored |= {one["name"] for one in s.custos_json("role", "list") if not one["built_in"]}
+            stored |= {one["name"] for one in s.custos_json("role", "list") if not one["built_in"]}
             self.forget_roles()
-        stored = self.stored | {one["name"] for one in s.custos_json("host-group", "list")}
+        stored |= {one["name"] for one in s.custos_json("host-group", "list")}
         changes = [one for one in s.custos_json("audit", "changes", "--since", "1d")
                    if one["action"] in ("config.put", "role.put")]
         confirmed, recorded = ({one["object"].split("/")[-1] for one in changes if wanted(one)}
@@ -66,10 +67,6 @@ class Kills(SmallSite):
         for one in self.stack.custos_json("role", "list"):
             if not one["built_in"]:
                 self.assertLess(send(connection, f"DELETE /api/custos/v1/roles/{one['name']}")[0], 300)
-
-    def setUp(self):
-        super().setUp()
-        self.stored, self.names = set(), None
 
 
 class Actors(SmallSite):
