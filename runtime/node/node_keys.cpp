@@ -119,10 +119,10 @@ public:
 
 private:
   [[nodiscard]] bool is_new_name(const std::string& name) const {
-    const auto config = node_.config->load();
-    return config->version.number >= cluster::cluster_version_withdrawals &&
-           name != audit::coordinator_actor && !config->principals.contains(name) &&
-           !config->withdrawals.contains(name);
+    const auto current = node_.config->load();
+    return current->version.number >= cluster::cluster_version_withdrawals &&
+           name != audit::coordinator_actor && !current->principals.contains(name) &&
+           !current->withdrawals.contains(name);
   }
   /// Ends all earlier certificates of a name that the site does not know. After a restore, a person
   /// who was added and removed since the backup has such a name.
