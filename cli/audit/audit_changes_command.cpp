@@ -6,6 +6,7 @@
 #include "cli/readable.hpp"
 #include "cli/warn.hpp"
 
+#include <algorithm>
 #include <iostream>
 
 namespace custos::cli {
@@ -24,14 +25,20 @@ result<void> read_changes(const audit_source& from, audit::record_query query, c
       from.name.empty() ? std::vector<std::string>{""}
                         : std::vector<std::string>(audit::node_change_actions.begin(),
                                                    audit::node_change_actions.end());
+  std::vector<audit::logged_record> records;
   for (const auto& action : actions) {
     query.action = action;
     CUSTOS_CHECK(read_all(from, query, [&](const std::string& line) -> result<bool> {
-      CUSTOS_TRY(const auto logged, audit::record_of(line));
-      found.take(from.name, logged);
+      CUSTOS_TRY(auto logged, audit::record_of(line));
+      if (audit::is_change(from.name, logged.record))
+        records.push_back(std::move(logged));
       return true;
     }));
   }
+  // The time has only seconds, so changes of different kinds get their order from the log.
+  std::ranges::stable_sort(records, {}, &audit::logged_record::sequence);
+  for (const auto& logged : records)
+    found.take(from.name, logged);
   return {};
 }
 

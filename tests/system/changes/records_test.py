@@ -91,6 +91,15 @@ class Actors(SmallSite):
         [plain] = [one for one in self.report()["changes"] if one["object"] == "host-groups/plain"]
         self.assertEqual((plain["who"], plain["actor"]), ("admin", "coordinator"))
 
+    def test_changes_of_one_second_keep_their_order(self):
+        connection = self.connect(self.node)
+        for number in range(3):
+            send(connection, "POST /cluster/v1/tokens", {"life_s": 600, "url": "https://127.0.0.1"})
+            send(connection, f"PUT /config/v1/host-groups/g{number}", {"hosts": ["a"]})
+        changes = self.stack.custos_json("audit", "changes", "--since", "1d")
+        self.assertEqual([one["action"] for one in changes if one["node"]][-6:],
+                         ["cluster.token", "config.put"] * 3)
+
     def test_a_token_has_one_id_from_its_creation_to_its_use(self):
         s = self.stack
         token = s.custos("admin", "token", "cleo", "--role", "operator").strip()
