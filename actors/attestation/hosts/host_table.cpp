@@ -63,19 +63,27 @@ std::optional<host_record> host_table::find(std::string_view host) const {
 void host_table::visit(std::string_view after,
                        const std::function<bool(const host_record&)>& see) const {
   // This merges the stripes. It holds each one's next id, and locks only one stripe at a time.
-  using position = std::pair<std::string, const stripe*>;
-  std::vector<position> heap;
+  struct position {
+    std::string name;
+    const stripe* in = nullptr;
+    decltype(stripe::hosts)::const_iterator at; ///< It is valid while `erasures` is the stripe's.
+    std::uint64_t erasures = 0;
+  };
+  std::array<position, stripes_count> positions;
+  std::vector<position*> heap;
   for (const auto& s : stripes_) {
     const std::lock_guard guard(s.mutex);
     if (const auto first = s.hosts.upper_bound(after); first != s.hosts.end())
-      heap.emplace_back(first->first, &s);
+      heap.push_back(&(positions.at(heap.size()) = {first->first, &s, first, s.erasures}));
   }
-  std::ranges::make_heap(heap, std::greater());
+  const auto is_later = [](const position* a, const position* b) { return a->name > b->name; };
+  std::ranges::make_heap(heap, is_later);
   while (!heap.empty()) {
-    std::ranges::pop_heap(heap, std::greater());
-    auto& [name, s] = heap.back();
+    std::ranges::pop_heap(heap, is_later);
+    auto& [name, s, at, erasures] = *heap.back();
     const std::lock_guard guard(s->mutex);
-    auto at = s->hosts.lower_bound(name);
+    if (std::exchange(erasures, s->erasures) != s->erasures)
+      at = s->hosts.lower_bound(name);
     const bool is_still_known = at != s->hosts.end() && at->first == name;
     if (is_still_known)
       if (const auto& record = (at++)->second.record; has_verdict(record) && !see(record))
@@ -85,7 +93,7 @@ void host_table::visit(std::string_view after,
       continue;
     }
     name = at->first;
-    std::ranges::push_heap(heap, std::greater());
+    std::ranges::push_heap(heap, is_later);
   }
 }
 
@@ -363,6 +371,7 @@ void host_table::forget(std::string_view host) {
     return;
   set_evidence(found->second.record, {});
   s.hosts.erase(found);
+  ++s.erasures;
   size_.fetch_sub(1, std::memory_order_relaxed);
 }
 

@@ -128,7 +128,8 @@ private:
   struct stripe {
     mutable std::mutex mutex;
     std::map<std::string, entry, std::less<>> hosts;
-    std::uint64_t quotes = 0; ///< numbered so far; not by host, since hosts are forgotten
+    std::uint64_t quotes = 0;   ///< numbered so far; not by host, since hosts are forgotten
+    std::uint64_t erasures = 0; ///< The number of hosts that were forgotten.
   };
   static constexpr std::size_t stripes_count = 64;
 

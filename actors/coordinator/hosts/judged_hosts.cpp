@@ -191,6 +191,14 @@ std::int64_t judged_at(const bj::object& host) {
 }
 
 standing_list merge_standings(standing_list a, standing_list b) {
+  if (a.empty())
+    return b;
+  // The nodes often know the same hosts, and a second list of a large fleet costs many pages.
+  if (std::ranges::equal(a, b, {}, &gateway::standing_row::host, &gateway::standing_row::host)) {
+    for (std::size_t i = 0; i < a.size(); ++i)
+      merge_rows(a[i], std::move(b[i]));
+    return a;
+  }
   standing_list out;
   out.reserve(a.size() + b.size());
   for (auto i = a.begin(), k = b.begin(); i != a.end() || k != b.end();) {

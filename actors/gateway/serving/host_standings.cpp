@@ -4,6 +4,7 @@
 #include "messages/boot_ids.hpp"
 #include "messages/protocol/boot_order.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::gateway {
@@ -22,6 +23,14 @@ using shared_verdicts = std::vector<noted_verdict>;
 
 void append_element(std::string& list, std::string_view element) {
   list.append(list.empty() ? "" : ",").append(element);
+}
+
+/// Appends a JSON string. Ids need no escapes, which saves a serializer for each row.
+void append_quoted_id(std::string& to, std::string_view id) {
+  if (std::ranges::all_of(id, [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }))
+    (to += '"').append(id) += '"';
+  else
+    to += bj::serialize(bj::string_view(id));
 }
 
 /// Returns null if `index` is missing or no position in `all`.
@@ -146,11 +155,12 @@ bool standings_writer::add(const host_record& record, const host_condition& cond
     return false;
   append_element(running_, condition.running ? std::to_string(index_of(condition.running)) : "-1");
   boots_.append(hosts_ == 0 ? "" : ",").append(std::to_string(protocol::boot_order_of(record)));
-  rows_.append(hosts_++ == 0 ? "[" : ",[").append(bj::serialize(bj::string_view(record.host)));
+  rows_.append(hosts_++ == 0 ? "[" : ",[");
+  append_quoted_id(rows_, record.host);
   for (const auto number : {static_cast<std::int64_t>(index_of(record.last, condition)),
                             record.last.at, record.last_attested, record.failed_since})
     rows_.append(",").append(std::to_string(number));
-  append_element(accepted_, bj::serialize(bj::string_view(condition.accepted_boots)));
+  append_quoted_id(accepted_.append(accepted_.empty() ? "" : ","), condition.accepted_boots);
   const auto& quarantined = condition.quarantined;
   rows_.append(!quarantined ? ",null" : *quarantined ? ",true" : ",false");
   if (condition.removed || condition.lapse)
