@@ -356,7 +356,7 @@ void coordinator_api::finish(const operation& what, const call& c,
   if (open)
     open->describe(number, {c.about.ended(ended)});
   const auto told = in_.tasks->end(*c.run, outcome, c.targets);
-  if (told && !*told) { // it goes on after the next start
+  if (told && !*told) { // The task runs again after the next start.
     if (open)
       open->describe(number, {});
     return;

@@ -30,13 +30,10 @@ result<bj::object> send_new_factor(session& s, const std::string& path, crypto::
   body.append(R"("secret":")").append(secret).append(R"("})");
   CUSTOS_CHECK(s.ask_with("PUT", path, std::move(body)));
   s.say("Enter this secret in an authenticator app now, because it is not shown again.");
-  // Some apps overwrite an entry that has the same label.
-  const auto site = s.cluster(cluster_kind::trust_authority);
-  const auto issuer = site ? "Custos%20" + segment(*site) : "Custos";
-  return bj::object{{"user", user},
-                    {"secret", secret},
-                    {"link", "otpauth://totp/" + issuer + ":" + segment(user) +
-                                 "?issuer=" + issuer + "&secret=" + std::string(secret)}};
+  return bj::object{
+      {"user", user},
+      {"secret", secret},
+      {"link", "otpauth://totp/Custos:" + segment(user) + "?secret=" + std::string(secret)}};
 }
 
 /// Returns whether the site requires a second factor that this user does not have yet.

@@ -4,6 +4,7 @@
 #include "adapters/json/json.hpp"
 #include "messages/causes.hpp"
 #include "messages/protocol/attestation/or_default.hpp"
+#include "messages/protocol/join_token.hpp"
 
 #include <boost/json.hpp>
 
@@ -95,7 +96,7 @@ std::string id_in_key(const std::string& key) {
 } // namespace
 
 std::string token_id(byte_view secret) {
-  return id_in_key(stored_key(secret));
+  return protocol::join_token_id(secret);
 }
 
 result<std::unique_ptr<host_tokens>> host_tokens::open(std::shared_ptr<rocksdb::kv_store> store) {

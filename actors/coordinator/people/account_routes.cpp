@@ -151,13 +151,10 @@ void add_user_operations(operations& to, const rooms& in) {
       });
   to.act(
       {"PUT", users_path + "/{user}/password", "user.set_password", p::manage_users,
-       "Sets a user's password; ends their sessions and join tokens"},
+       "Sets a user's password; ends their sessions"},
       [](call& c) { return take_new_user(c.request, false); },
       [&in](call& c, new_user& given) -> async<reply> {
         CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
-        // A reset may mean that the password was stolen.
-        if (in.joining && c.at("user") != c.principal && in.access.users->user(c.at("user")))
-          CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(c.at("user")));
         const auto done = in.access.users->set_password(c.at("user"), std::move(record), in.now());
         in.access.sessions->close_all(c.at("user"));
         CUSTOS_CO_CHECK(done);

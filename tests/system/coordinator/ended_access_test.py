@@ -42,8 +42,7 @@ class EndedAccess(SmallSite):
         self.assertIn("has lost the right", self.use_invitation(first).stderr)
         self.call(self.coordinator, roles, {"roles": ["TrustedAdmin"]})
         self.stack.custos("user", "set-password", "bob", "--password-file", file)
-        self.assertIn("was revoked", self.use_invitation(second).stderr)
-        self.assertEqual(self.use_invitation(self.invitation_from("bob", "z")).returncode, 0)
+        self.assertEqual(self.use_invitation(second).returncode, 0, "a script may change the password")
 
     def test_a_token_for_a_node_needs_an_administrator(self):
         eve = self.add_person("eve")

@@ -284,13 +284,16 @@ class RegisteredKeys(Site):
 
 
 class RemovedNode(Site):
-    def test_earlier_verdicts_are_doubted_until_the_host_attests_again(self):
+    def start_with_host_off(self):
         self.start_site(HOSTS[:1], ("n1",))
         s = self.stack
         s.connect_hosts()
         s.wait_state("web-1", "attested")
         s.stop("web-1")
-        stopped = time.time()
+        return s, time.time()
+
+    def test_earlier_verdicts_are_doubted_until_the_host_attests_again(self):
+        s, stopped = self.start_with_host_off()
         s.join("n2", "n1")
         wait_for("n2 is known", lambda: "n2" in s.custos_json("cluster", "status"))
         wait_for("the verdict is a second old", lambda: time.time() > stopped + 1)
@@ -303,12 +306,7 @@ class RemovedNode(Site):
         self.assertNotIn("web-1", self.script("trust deny z --ek " + "cd" * 32).stderr)
 
     def test_earlier_verdicts_are_doubted_after_a_crash(self):
-        self.start_site(HOSTS[:1], ("n1",))
-        s = self.stack
-        s.connect_hosts()
-        s.wait_state("web-1", "attested")
-        s.stop("web-1")
-        stopped = time.time()
+        s, stopped = self.start_with_host_off()
         wait_for("the verdict is on disk", lambda: time.time() > stopped + 2)
         s.stop("n1", signal.SIGKILL)
         s.start_node("n1")
