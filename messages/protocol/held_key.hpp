@@ -8,7 +8,7 @@
 
 namespace custos::protocol {
 
-/// What the gate decides on when it opens a ciphertext. Most keys of a host are equal in this.
+/// The properties of a ciphertext that the gate checks. Most keys of a host have the same ones.
 struct held_key {
   std::string provider, primary_key;
   std::string owner = {};   ///< As in register_entry::owner_id.
