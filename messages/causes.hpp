@@ -31,6 +31,7 @@ enum class cause : std::uint16_t {
   handshake_failed, ///< An HTTPS server has ended the handshake. This is not a timeout.
   response_lost,    ///< The request was sent, so it may have had its effect.
   owners_refused,   ///< A coordinator or node does not support the owners of keys yet.
+  key_not_listed,   ///< This copy of the list of accepted keys refuses a key. A newer one may not.
   url_refused,      ///< A coordinator does not accept a host's URL.
 };
 

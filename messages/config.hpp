@@ -414,6 +414,30 @@ struct withdrawal {
 };
 inline constexpr std::size_t withdrawn_keys_max = 1024;
 
+/// A public key with which a person or a coordinator gets in (docs/decisions/0065).
+struct accepted_key {
+  std::string name; ///< As protocol::accepted_key_name() returns it.
+  std::string owner = {};
+  std::string key_id = {};         ///< The SHA-256 digest of the public key, in hex.
+  std::int64_t generation = 0;     ///< That of its certificate.
+  std::string by = {};             ///< Who asked for the certificate. Empty if it was found in use.
+  std::int64_t since = 0;          ///< unix seconds
+  std::int64_t used = 0;           ///< Its last use, up to an hour early, or 0.
+  std::string server = {};         ///< The server that stores the private key, if that is known.
+  std::int64_t unlocked_until = 0; ///< Until then it needs no code for guarded calls.
+  friend bool operator==(const accepted_key&, const accepted_key&) = default;
+};
+
+/// The rules for accepted keys. A cluster without this object has an open list.
+struct key_policy {
+  std::string name = "policy";
+  bool closed = false;         ///< Keys that are not on the list are refused.
+  std::int64_t lapse_days = 0; ///< People's keys are refused after so many unused days, unless 0.
+  bool requires_code = false;  ///< Backups and changes of access need a second factor.
+  friend bool operator==(const key_policy&, const key_policy&) = default;
+};
+inline constexpr std::int64_t lapse_days_max = 3650;
+
 /// The new credentials of a coordinator or an administrator, which only their new key can use.
 struct rekey_grant {
   std::string key_id;   ///< The SHA-256 digest of that key, in hex.
@@ -580,6 +604,8 @@ struct config_snapshot {
   object_index<withdrawal> withdrawals;
   object_index<rekey_record> rekeys;
   object_index<host_quarantine> quarantines;
+  object_index<accepted_key> accepted_keys;
+  object_index<key_policy> key_policies;
   cluster_version version;
   /// The same objects as above, by the bytes of each endorsement key's digest.
   object_index<host_binding, host_shards> hosts_by_key;

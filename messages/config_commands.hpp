@@ -29,20 +29,26 @@ enum class object_kind : std::uint8_t {
   key_holder,
   key_revocation,
   withdrawal,
-  rekey,      ///< one object, made by the cluster itself
-  quarantine, ///< by host: not in the fingerprint
+  rekey,        ///< one object, made by the cluster itself
+  quarantine,   ///< by host: not in the fingerprint
+  accepted_key, ///< not in the fingerprint
+  key_policy,   ///< one object, named "policy": not in the fingerprint
 };
-inline constexpr object_kind last_object_kind = object_kind::quarantine;
+inline constexpr object_kind last_object_kind = object_kind::key_policy;
 
 /// As in API paths: "tpm-cas", "endorsement-keys", "base-images", "settings", "key-providers",
 /// "principals", "hosts", "token-keys", "denials", "data-keys", "host-groups",
 /// "consumer-principals", "cluster-version", "host-boots", "key-holders", "key-revocations",
-/// "withdrawals", "rekeys", "quarantines".
+/// "withdrawals", "rekeys", "quarantines", "accepted-keys", "key-policy".
 std::string_view to_string(object_kind kind);
 /// Whether the cluster itself writes these objects, and nobody else may.
 constexpr bool is_made_by_cluster(object_kind kind) {
   return kind == object_kind::data_key || kind == object_kind::cluster_version ||
          kind == object_kind::rekey;
+}
+/// Returns whether these objects belong to the list of accepted keys, which has routes of its own.
+constexpr bool is_of_key_list(object_kind kind) {
+  return kind == object_kind::accepted_key || kind == object_kind::key_policy;
 }
 std::optional<object_kind> object_kind_of(std::string_view text);
 

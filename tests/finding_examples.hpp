@@ -102,6 +102,8 @@ inline const std::vector<example> examples{
     {{"night-failed"}, [](auto&, auto& c) { c.nodes[0].unreported_night = {{"", now, false, "no coordinator"}}; }},
     {{"night-missed"}, [](auto& s, auto&) { s.daily_backups->nights[0].at = now - 3 * day; }},
     {{"daily-backups-off"}, [](auto& s, auto& c) { s.daily_backups->are_on = false; c.last_backup = now - 3 * day; }},
+    {{"key-list-open"}, [](auto& s, auto&) { s.key_lists.emplace().push_back({"prod", false}); }},
+    {{"stray-coordinator-key"}, [](auto& s, auto&) { s.key_lists.emplace().push_back({"prod", true, {{"n4", "custos admin remove coordinator --key-id 0123456789ab"}}}); }},
     {{"secret-on-removed-server"}, [](auto& s, auto&) { s.daily_backups->secret_on_removed = codes{"n4"}; }},
     {{"secret-on-server"}, [](auto& s, auto&) { s.daily_backups->secret_on = {"n1"}; }},
 };

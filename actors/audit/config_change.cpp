@@ -6,6 +6,7 @@
 #include "adapters/text/characters.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shortened.hpp"
+#include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 
 #include <algorithm>
@@ -21,7 +22,9 @@ constexpr std::string_view detail_start = "revision ";
 constexpr std::size_t document_bytes_max = 16U << 20U;
 constexpr std::size_t shown_text_bytes_max = 60;
 constexpr std::size_t shown_reason_bytes_max = 256;
+constexpr std::size_t key_digest_digits = 64;
 constexpr std::size_t shown_items_max = 8;
+constexpr std::string_view object_start = "{\"";
 constexpr std::string_view task_detail_start = "task ";
 /// With these limits two URLs fit into a record, and so do two lists of a user's 16 roles.
 constexpr std::size_t appended_text_bytes_max = 512;
@@ -62,7 +65,10 @@ bj::value short_list(const bj::array& all) {
   bj::array names;
   for (const auto& item : all)
     if (const auto* const name = name_of(item); name != nullptr && names.size() < shown_items_max)
-      names.emplace_back(short_text(kind_before(item) + std::string(*name)));
+      // A restore takes the ids of withdrawn keys from here.
+      names.emplace_back(item.is_string() && text::is_lower_hex(*name, key_digest_digits)
+                             ? std::string(*name)
+                             : short_text(kind_before(item) + std::string(*name)));
   if (names.size() == all.size())
     return names;
   return bj::string(std::to_string(all.size()) + " entries");
@@ -215,25 +221,33 @@ std::string detail_of(const config_change& change) {
   return out;
 }
 
-void append_changes(std::string& detail, std::vector<member_change> members) {
-  std::erase_if(members, [](const member_change& one) { return one.from == one.to; });
+record_details& record_details::add(std::vector<member_change> members) {
   for (auto& one : members) {
+    if (one.from == one.to)
+      continue;
     shorten_value(one.from, appended_text_bytes_max);
     shorten_value(one.to, appended_text_bytes_max);
+    values.members.push_back(std::move(one));
   }
-  config_change change;
-  if (const auto at = detail.find('{'); at != std::string::npos) {
-    change = config_change_of(std::string_view(detail).substr(at));
-    detail.resize(at == 0 ? 0 : at - 1);
-  }
-  std::ranges::move(members, std::back_inserter(change.members));
-  append_object(detail, change);
+  return *this;
 }
 
-void append_change(std::string& detail, std::string member, bj::value from, bj::value to) {
+record_details& record_details::add(std::string member, bj::value from, bj::value to) {
   std::vector<member_change> one;
   one.push_back({std::move(member), std::move(from), std::move(to)});
-  append_changes(detail, std::move(one));
+  return add(std::move(one));
+}
+
+std::string record_details::text() const {
+  // A long note must leave room for the person and the task.
+  constexpr std::size_t note_bytes_max = detail_bytes_max * 3 / 4;
+  auto out = note;
+  for (auto at = out.find(object_start); at != std::string::npos; at = out.find(object_start, at))
+    out.insert(at + 1, " ");
+  if (out.size() > note_bytes_max)
+    out = text::shortened(out, note_bytes_max);
+  append_object(out, values);
+  return out;
 }
 
 config_change config_change_of(std::string_view detail) {
@@ -243,7 +257,8 @@ config_change config_change_of(std::string_view detail) {
   };
   config_change out;
   out.revision = text::number_of<std::uint64_t>(word_after(detail_start)).value_or(0);
-  const auto more = joined_objects(detail.substr(std::min(detail.find('{'), detail.size())));
+  const auto more =
+      joined_objects(detail.substr(std::min(detail.find(object_start), detail.size())));
   out.on_behalf_of = json::text_of(more, "for");
   out.task = more.contains("task") ? json::text_of(more, "task")
                                    : std::string(word_after(task_detail_start));

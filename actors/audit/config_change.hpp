@@ -24,10 +24,11 @@ struct member_change {
 
 struct config_change {
   std::uint64_t revision = 0;
-  std::string on_behalf_of; ///< who asked the caller for it; empty: the caller did it for itself
-  std::string task;         ///< of the coordinator; may be empty
+  std::string on_behalf_of =
+      {};                ///< who asked the caller for it; empty: the caller did it for itself
+  std::string task = {}; ///< of the coordinator; may be empty
   bool created = false;
-  std::vector<member_change> members;
+  std::vector<member_change> members = {};
   std::uint64_t left_out = 0; ///< members that differ, too, and have no room
   bool is_request = false; ///< `members` has the values that were asked for, and no earlier ones.
 };
@@ -37,13 +38,20 @@ std::vector<member_change> difference(std::string_view before, std::string_view 
 
 /// At most detail_bytes_max octets.
 std::string detail_of(const config_change& change);
-/// Appends changes to the `detail` of a coordinator's record. Members that keep their value are
-/// left out, and very long texts are shortened. It adds to earlier changes in `detail`.
-void append_changes(std::string& detail, std::vector<member_change> members);
-/// Does the same for a record with a single change.
-void append_change(std::string& detail, std::string member, boost::json::value from,
-                   boost::json::value to);
-/// Reads back what detail_of() or append_changes() wrote, as far as the text has it.
+
+/// The details of a change, which stay a structure until the record is written.
+struct record_details {
+  std::string note = {}; ///< Text for people. No reader can mistake a part of it for `values`.
+  config_change values = {};
+
+  /// Adds the members whose value changes, and shortens very long texts.
+  record_details& add(std::vector<member_change> members);
+  record_details& add(std::string member, boost::json::value from, boost::json::value to);
+  /// Returns the `detail` of the record: the note, followed by the values as one JSON object.
+  [[nodiscard]] std::string text() const;
+};
+
+/// Reads back what detail_of() or record_details::text() wrote, as far as the text has it.
 config_change config_change_of(std::string_view detail);
 
 } // namespace custos::audit

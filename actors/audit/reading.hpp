@@ -24,8 +24,8 @@ inline constexpr std::size_t page_search_bytes_max = 64U << 20U;
 struct record_query {
   std::uint64_t after = 0; ///< number of a record
   std::size_t limit = page_records_usual;
-  std::string actor, action, outcome; ///< empty: any
-  std::string since, until;           ///< "2026-01-31T12:00:00Z", until not included; empty: any
+  std::string actor = {}, action = {}, outcome = {}; ///< empty: any
+  std::string since = {}, until = {}; ///< "2026-01-31T12:00:00Z", until not included; empty: any
 };
 /// Of a URL: after, limit, actor, action, outcome, since, until; times also as a day. Errors name
 /// the parameter.

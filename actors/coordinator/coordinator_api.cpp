@@ -8,6 +8,7 @@
 #include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/history/host_history.hpp"
 #include "actors/coordinator/impact/followers.hpp"
+#include "actors/coordinator/people/key_list_calls.hpp"
 #include "actors/coordinator/tasks/task_objects.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "adapters/text/characters.hpp"
@@ -86,6 +87,13 @@ result<std::chrono::milliseconds> patience_of(const http::request& r) {
 bool needs_lasting_record(const operation& what) {
   return !what.name.empty() && what.name != "custos:Hosts.configure" &&
          audit::is_change("", {"", "", what.name, "", "ok", ""});
+}
+
+/// Returns whether the call needs a second factor on a site that requires one for backups and for
+/// changes of access.
+bool is_guarded_by_code(const operation& what) {
+  return what.changes() && what.needed.how == requirement::kind::privileged &&
+         (what.needed.what == privilege::manage_users || what.needed.what == privilege::back_up);
 }
 
 bool is_task(const operation& what, const http::request& r) {
@@ -177,6 +185,7 @@ operations all_operations(const rooms& in) {
                           add_key_owner_operations,
                           add_overview_operations,
                           add_administrator_operations,
+                          add_key_list_operations,
                           add_host_life_operations,
                           add_undo_operations,
                           add_certificate_operations,
@@ -197,21 +206,44 @@ result<caller> coordinator_api::admit(const http::request& request, const operat
   if (known && request.peer && in_.access.certified &&
       request.header_value(session_header).empty() && request.header_value("Authorization").empty())
     in_.access.certified->note_certificate(known->name, request.peer.not_after());
-  auto refusal = known ? refusal_of(*known, found.needed) : known.failure();
-  if (!refusal)
-    return known;
+  CUSTOS_CHECK(known);
+  if (auto refusal = refusal_of(*known, found.needed))
+    return *std::move(refusal);
+  if (is_guarded_by_code(found) && !known->gave_code && requires_code(in_))
+    return protocol::needs_code();
+  return known;
+}
+
+void coordinator_api::refuse(const http::request& request, const error& why,
+                             const http::responder& respond) const {
+  const auto known = callers_.who(request, in_.now());
   auto name = known ? known->name : gateway::proved_name(request.peer, in_.anchors, in_.now());
-  auto record = gateway::refused_call(request, std::move(name), *refusal);
+  auto record = gateway::refused_call(request, std::move(name), why);
   // vapi/json_rpc.cpp checks the caller of a large call in this way.
   if (request.path == "/api/custos/v1/caller" && request.query.contains("for")) {
     record.action = "http.POST";
     record.object = "/api";
   }
   in_.audit(std::move(record));
-  return *std::move(refusal);
+  respond(contract_error(why));
 }
 
 void coordinator_api::handle(http::request&& request, const http::responder& respond) const {
+  route(std::move(request), respond, false);
+}
+
+later<void> coordinator_api::route_after_asking(http::request request, http::responder respond,
+                                                error refusal) const {
+  const auto read = co_await read_key_lists(in_);
+  if (read || in_.access.keys->check(request.peer, in_.now()) ||
+      in_.access.keys->vouch_for(request.peer))
+    co_return route(std::move(request), respond, true);
+  refusal.message += ". The nodes may know better, but cannot be asked: " + read.failure().message;
+  refuse(request, refusal, respond);
+}
+
+void coordinator_api::route(http::request&& request, const http::responder& respond,
+                            bool has_asked_nodes) const {
   if (request.path == "/openapi.json" && request.method == "GET") // no operation, and no secret
     return respond(description());
   auto match = operations_.find(routes_, request);
@@ -219,13 +251,16 @@ void coordinator_api::handle(http::request&& request, const http::responder& res
     return respond(contract_error(match.failure()));
   const auto& what = *match->found;
   auto known = admit(request, what);
+  if (!known && known.failure().reason == cause::key_not_listed && !has_asked_nodes)
+    return start_reading(in_, route_after_asking(std::move(request), respond, known.failure()));
   if (!known)
-    return respond(contract_error(known.failure()));
+    return refuse(request, known.failure(), respond);
   call c;
   c.request = std::move(request);
   c.path = std::move(match->path);
   c.principal = known->name;
   c.may = known->may;
+  c.is_locked = what.changes() && !known->gave_code && requires_code(in_);
   const bool is_open = what.needed.how == requirement::kind::nothing;
   c.about = {is_open ? c.principal : audit::actor_of_person(c.principal),
              c.request.remote,
@@ -324,7 +359,7 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
   c.nodes.work_for(c.run);
   c.about.action = what.name;
   c.about.object = named_object(what, c);
-  c.about.detail = "task " + c.run->id(); // nodes name it in their logs
+  c.describe("task " + c.run->id()); // nodes name it in their logs
   if (!reads)
     name_task(in_, c, requested_object(what, c));
   if (const auto known = in_.tasks->find_running(c.run->id()))
@@ -389,8 +424,8 @@ void coordinator_api::resume() const {
     c.principal = one.user;
     c.run = one.run;
     c.about = {
-        c.principal, c.request.remote,     match->found->name, named_object(*match->found, c),
-        {},          "task " + c.run->id()};
+        c.principal, c.request.remote, match->found->name, named_object(*match->found, c), {}, {}};
+    c.describe("task " + c.run->id());
     start_on_actor(in_, run_again(*match->found, std::move(c)));
   }
 }

@@ -27,8 +27,15 @@ public:
   [[nodiscard]] const rooms& context() const { return in_; }
 
 private:
-  /// Who calls, if they may do this; what is refused is on record.
+  /// Routes and serves a request. `has_asked_nodes` is true if they were asked about its key.
+  void route(http::request&& request, const http::responder& respond, bool has_asked_nodes) const;
+  /// Serves a request whose key may be newer than the coordinator's copy of the list.
+  later<void> route_after_asking(http::request request, http::responder respond,
+                                 error refusal) const;
+  /// Who calls, if they may do this.
   [[nodiscard]] result<caller> admit(const http::request& request, const operation& found) const;
+  /// Records and answers the refusal of a caller.
+  void refuse(const http::request& request, const error& why, const http::responder& respond) const;
   /// The OpenAPI document.
   [[nodiscard]] http::response description() const;
   /// Queues the call for the actor, or refuses it if too many are waiting.

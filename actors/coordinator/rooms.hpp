@@ -37,6 +37,7 @@ void add_backup_operations(operations& to, const rooms& in);
 void add_coordinator_operations(operations& to, const rooms& in);
 void add_rekey_operations(operations& to, const rooms& in);
 void add_administrator_operations(operations& to, const rooms& in);
+void add_key_list_operations(operations& to, const rooms& in);
 
 // Clusters and their members.
 void add_overview_operations(operations& to, const rooms& in);

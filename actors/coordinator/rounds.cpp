@@ -6,6 +6,7 @@
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/images/image_retirement.hpp"
 #include "actors/coordinator/people/credentials.hpp"
+#include "actors/coordinator/people/key_list_calls.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/status/finding_board.hpp"
 #include "actors/coordinator/status/overview_routes.hpp"
@@ -40,7 +41,7 @@ later<void> publish_findings(const rooms& in) {
 /// The nodes may have been away when a key was withdrawn, or may have been restored since. The
 /// removal has reported a failure, and the next round tries again.
 later<void> repeat_withdrawals(const rooms& in) {
-  [[maybe_unused]] const auto sent = co_await send_withdrawn_keys(in);
+  [[maybe_unused]] const auto sent = co_await send_withdrawn_keys(in, in.own->connection_name);
 }
 
 /// The route for the state of a rekey makes the same attempt, and reports a failure.
@@ -97,6 +98,7 @@ void rounds::run() {
     start_on_actor(in_, in_.following.catch_up(cluster.id));
   start_reading(in_, sample_host_states(in_));
   start_on_actor(in_, repeat_withdrawals(in_));
+  start_on_actor(in_, follow_key_lists(in_));
   start_reading(in_, follow_rekey(in_));
   if (++count_ % rounds_per_retirement == 0)
     retire_images(in_);

@@ -8,6 +8,7 @@
 #include "adapters/async/scope.hpp"
 #include "adapters/http/origin.hpp"
 #include "messages/causes.hpp"
+#include "messages/protocol/key_list.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 
@@ -52,16 +53,10 @@ later<void> serve_after(await_configuration wanted, const node_ports& ports, con
     respond(http::problem(current.failure()));
 }
 
-/// Returns whether a route takes a body but changes nothing.
-bool is_question(std::string_view pattern) {
-  constexpr std::array endings{"/impact", "/held-keys", "/simulate", "/explain"};
-  return std::ranges::any_of(endings,
-                             [pattern](const char* one) { return pattern.ends_with(one); });
-}
-
 } // namespace
 
-node_api::node_api(node_ports ports) : ports_(std::move(ports)), peers_(ports_.anchors) {
+node_api::node_api(node_ports ports)
+    : ports_(std::move(ports)), peers_(ports_.anchors, ports_.left_keys) {
   add_attestation_routes();
   add_host_routes();
   add_host_boot_routes();
@@ -77,6 +72,7 @@ node_api::node_api(node_ports ports) : ports_(std::move(ports)), peers_(ports_.a
   add_backup_routes();
   add_membership_routes();
   add_rekey_routes();
+  add_key_list_routes();
   add_well_known_routes();
   add_audit_reads(router_, "/audit/v1", ports_.audit_log, http::problem);
   add_audit_copy_routes();
@@ -84,13 +80,22 @@ node_api::node_api(node_ports ports) : ports_(std::move(ports)), peers_(ports_.a
   add_access_routes();
 }
 
-void node_api::add_async(std::string method, std::string pattern, access who, std::string summary,
-                         async_handler h, bool linearizable) {
-  auto handle = [this, h = std::move(h)](routed_request&& r, const http::responder& respond) {
+route_handler node_api::served_async(async_handler h) const {
+  return [this, h = std::move(h)](routed_request&& r, const http::responder& respond) {
     start_unguarded(serve_async(h, ports_, std::move(r), respond));
   };
-  router_.add({std::move(method), std::move(pattern), who, std::move(summary), std::move(handle),
-               linearizable});
+}
+
+void node_api::add_async(std::string method, std::string pattern, access who, std::string summary,
+                         async_handler h, bool linearizable) {
+  router_.add({std::move(method), std::move(pattern), who, std::move(summary),
+               served_async(std::move(h)), linearizable});
+}
+
+void node_api::add_question(std::string pattern, std::string summary, async_handler h,
+                            bool linearizable) {
+  router_.add({"POST", std::move(pattern), access::administrator, std::move(summary),
+               served_async(std::move(h)), linearizable, /*is_question=*/true});
 }
 
 void node_api::when_current(routed_request&& asked, const http::responder& respond,
@@ -116,13 +121,50 @@ result<principal> node_api::caller_of(const http::request& request, access neede
     return make_error(errc::forbidden, "a page of another origin cannot call a node's "
                                        "administration API; use the coordinator's console");
   const auto config = ports_.config->load();
-  if (needed != access::consumer || request.header_value("Authorization").empty())
-    return peers_.principal_of(request.peer, *config, ports_.now());
+  if (needed != access::consumer || request.header_value("Authorization").empty()) {
+    auto known = peers_.principal_of(request.peer, *config, ports_.now());
+    if (known)
+      key_uses_.note(ports_, request.peer);
+    return known;
+  }
   CUSTOS_TRY(auto name, consumer_of(request, *config, ports_.now()));
   return principal{std::move(name), role::auditor};
 }
 
+bool node_api::is_locked(const crypto::certificate& peer) const {
+  const auto config = ports_.config->load();
+  if (!protocol::key_policy_of(*config).requires_code || peers_.is_left(peer, *config))
+    return false;
+  const auto* const key = protocol::listed_key(peer, *config);
+  return peer.common_name() != protocol::coordinator_owner &&
+         (key == nullptr || !protocol::is_unlocked_until(key->unlocked_until, ports_.now()));
+}
+
+result<void> node_api::check_scraper(const crypto::certificate& peer) const {
+  if (proved_name(peer, ports_.anchors, ports_.now()) != peer.common_name())
+    return {};
+  CUSTOS_CHECK(protocol::check_accepted(peer, *ports_.config->load(), ports_.now()));
+  key_uses_.note(ports_, peer);
+  return {};
+}
+
 void node_api::handle(http::request&& request, const http::responder& respond) const {
+  serve(std::move(request), respond, false);
+}
+
+later<void> node_api::serve_when_current(http::request request, http::responder respond) const {
+  const await_configuration everything{.linearizable = true};
+  const auto current = co_await ports_.call<config_status>(everything);
+  if (current)
+    co_return serve(std::move(request), respond, true);
+  auto why = current.failure();
+  why.message.insert(0, "this node does not accept the caller's key, and cannot ask whether the "
+                        "others do: ");
+  refuse(request, proved_name(request.peer, ports_.anchors, ports_.now()), why, respond);
+}
+
+void node_api::serve(http::request&& request, const http::responder& respond,
+                     bool is_current) const {
   auto match = router_.find(request.method, request.path);
   if (match.found == nullptr) {
     if (match.allowed.empty())
@@ -140,6 +182,8 @@ void node_api::handle(http::request&& request, const http::responder& respond) c
   std::string who(audit::nobody);
   if (match.found->who != access::open) {
     const auto known = caller_of(request, match.found->who);
+    if (!known && known.failure().reason == cause::key_not_listed && !is_current)
+      return start_unguarded(serve_when_current(std::move(request), respond));
     if (!known)
       return refuse(request, proved_name(request.peer, ports_.anchors, ports_.now()),
                     known.failure(), respond);
@@ -160,8 +204,9 @@ void node_api::handle(http::request&& request, const http::responder& respond) c
     return match.found->handle(std::move(routed), respond);
   if (!match.found->changes())
     return when_current(std::move(routed), respond, *match.found);
-  const auto when_stored = after_record(
-      routed, respond, is_question(match.found->pattern) ? nullptr : ports_.open_changes);
+  routed.is_locked = is_locked(routed.request.peer);
+  const auto when_stored =
+      after_record(routed, respond, match.found->is_question ? nullptr : ports_.open_changes);
   routed.intends({record_of(routed, audit::interrupted_call_action,
                             routed.request.method + " " + routed.request.path)});
   const auto answer = recorded(routed, when_stored, ports_.audit, http::error_of);

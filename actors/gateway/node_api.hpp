@@ -3,6 +3,7 @@
 // threads and never block; answers may come from any thread. Administrative routes that wait for a
 // service are coroutines. The routes that serve hosts use callbacks, which cost less per request.
 
+#include "actors/gateway/key_uses.hpp"
 #include "actors/gateway/node_ports.hpp"
 #include "actors/gateway/serving/answers.hpp"
 #include "actors/gateway/serving/principal.hpp"
@@ -33,6 +34,8 @@ public:
   node_api(const node_api&) = delete;
   node_api& operator=(const node_api&) = delete;
   void handle(http::request&& request, const http::responder& respond) const;
+  /// Checks a client certificate of the cluster's CA at the port for metrics, and notes its use.
+  [[nodiscard]] result<void> check_scraper(const crypto::certificate& peer) const;
   [[nodiscard]] const router& routes() const { return router_; }
   [[nodiscard]] std::vector<certificate_end> certificate_ends() const; ///< for metrics, too
 
@@ -50,6 +53,7 @@ private:
   void add_cluster_routes();
   void add_backup_routes();
   void add_rekey_routes();
+  void add_key_list_routes();
   void add_membership_routes();
   void add_well_known_routes();
   void add_status_routes();
@@ -66,6 +70,10 @@ private:
   }
   void add_async(std::string method, std::string pattern, access who, std::string summary,
                  async_handler h, bool linearizable = false);
+  /// Adds a POST route for administrators that needs no record if a crash interrupts it.
+  void add_question(std::string pattern, std::string summary, async_handler h,
+                    bool linearizable = false);
+  [[nodiscard]] route_handler served_async(async_handler h) const;
   /// What hosts are served with: refused while the services are disabled.
   template <class Handler>
   void add_service(std::string method, std::string pattern, std::string summary, Handler h) {
@@ -102,6 +110,12 @@ private:
 
   [[nodiscard]] result<http::response> issue_successor(const routed_request& r) const;
   [[nodiscard]] result<principal> caller_of(const http::request& request, access needed) const;
+  /// Returns whether the site requires a code for guarded calls, and this caller has given none.
+  [[nodiscard]] bool is_locked(const crypto::certificate& peer) const;
+  /// Routes and serves a request. `is_current` is true if the node has caught up for it.
+  void serve(http::request&& request, const http::responder& respond, bool is_current) const;
+  /// Serves a request whose key may have been put on the list a moment ago.
+  later<void> serve_when_current(http::request request, http::responder respond) const;
   /// Returns the name of the only audit log that the caller's certificate allows it to copy here.
   [[nodiscard]] result<std::string> log_of_sender(const http::request& request) const;
   /// Handles it when the configuration here is as new as the caller has seen, or wants.
@@ -112,6 +126,7 @@ private:
 
   node_ports ports_;
   known_peers peers_; ///< administrators
+  mutable key_use_notes key_uses_;
   known_ends configured_;
   router router_;
 };

@@ -25,8 +25,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
+#include <variant>
 #include <vector>
 
 namespace custos::keyprovider {
@@ -126,7 +128,9 @@ public:
   /// Deletes a join token. Fails with errc::not_found if this node has none with that id.
   virtual result<void> revoke_join_token(const std::string& id) = 0;
   /// A CSR (PEM) to a client certificate (PEM) of this common name.
-  virtual async<std::string> issue_certificate(std::string csr_pem, std::string name) = 0;
+  /// Its key is put on the list of accepted keys as made by `by`.
+  virtual async<std::string> issue_certificate(std::string csr_pem, std::string name,
+                                               std::string by) = 0;
   /// Returns an undated copy of a certificate. The caller has verified that our CA issued it.
   virtual result<crypto::certificate> undated_copy(const crypto::certificate& issued) = 0;
 };
@@ -163,6 +167,12 @@ struct key_register_ports {
   std::function<void(crypto::wiped_text entries, callback<std::string>)> receive;
 };
 
+/// The parts of a backup that earlier releases of `custos` cannot read.
+struct backup_parts {
+  bool key_register = false;
+  bool key_list = false;
+};
+
 struct node_ports {
   service_ports services;
   cluster_member* cluster = nullptr; ///< outlives the API, as does:
@@ -171,7 +181,7 @@ struct node_ports {
   std::shared_ptr<const attestation::host_table> hosts;
   std::shared_ptr<const config_cell> config;
   /// A backup (cluster/backup) sealed for whoever has the private key of this public one, P-256.
-  std::function<async<std::string>(crypto::key, bool with_register)> make_backup;
+  std::function<async<std::string>(crypto::key, backup_parts)> make_backup;
   /// Returns whether the root disk of this machine is bound, so that it needs a key to start.
   std::function<bool()> has_bound_root = [] { return false; };
   /// Commits new keys for the cluster. The order must outlive the call.
@@ -181,9 +191,14 @@ struct node_ports {
   std::function<result<config_ptr>(const config_ptr&, const std::vector<config_command>&)> preview;
   std::function<void(audit_record)> audit;
   std::shared_ptr<audit::open_changes> open_changes; ///< If it is null, answers do not wait.
-  /// Returns what the change with this revision has written, once, and only at the node that was
-  /// asked.
-  std::function<std::vector<written_object>(std::uint64_t revision)> take_written;
+  /// Returns what the change with this revision has written to an object, once, and only at the
+  /// node that was asked.
+  std::function<std::optional<written_object>(std::uint64_t revision, object_kind,
+                                              const std::string& name)>
+      take_written;
+  /// Returns the canonical document of a key or of the policy.
+  std::function<std::string(const std::variant<accepted_key, key_policy>&)> key_list_document;
+  std::set<std::string> left_keys; ///< As in known_peers.
   audit_source audit_log;
   audit_copy_ports audit_copies;
   key_register_ports key_register;

@@ -11,6 +11,7 @@
 #include "cli/cluster/restored_object.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/disaster/disaster_commands.hpp"
+#include "cli/disaster/restored_keys.hpp"
 #include "cli/hosts/changed_names.hpp"
 #include "cli/inputs.hpp"
 #include "cli/readable.hpp"
@@ -19,7 +20,6 @@
 #include "cluster/backup/restore.hpp"
 #include "cluster/secrets/data_key_rotation.hpp"
 #include "cluster/store/bootstrap.hpp"
-#include "messages/protocol/client_certificate.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
@@ -213,7 +213,7 @@ result<void> check_administrator(const backup::cluster_content& content, const s
 }
 
 result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
-                                         const backup::cluster_content& content) {
+                                         backup::cluster_content content) {
   if (a.node_name.empty() || a.addresses.empty())
     return field_error(errc::invalid_argument, a.node_name.empty() ? "--node-name" : "--addresses",
                        "expected a value: the backup is of a trust authority cluster");
@@ -223,9 +223,11 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
   options.node.cluster_address = a.cluster_address;
   CUSTOS_TRY(options.node_key, node_key_request_of(a.node_key));
   runtime::sort_addresses(a.addresses, options.node.dns_names, options.node.ip_addresses);
+  cluster::client_credentials issued;
   if (!a.admin_dir.empty()) {
     CUSTOS_CHECK(check_administrator(content, a.admin_name));
     CUSTOS_CHECK(prepare_folder(a.admin_dir, a.admin_name));
+    CUSTOS_TRY(issued, issue_for_restore(content, a.admin_name));
   }
   CUSTOS_TRY(const auto keys, backup::restore_cluster(options, content));
   warn_of_key_file(s, options.node_key.choice);
@@ -236,9 +238,6 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
                    {"revision", content.state.revision()},
                    {"fingerprint", content.state.fingerprint()}};
   if (!a.admin_dir.empty()) {
-    const auto generation = protocol::current_generation(*content.state.snapshot(), a.admin_name);
-    CUSTOS_TRY(const auto issued,
-               cluster::issue_client_certificate(keys, {a.admin_name, "", generation}));
     CUSTOS_CHECK(write_credentials(a.admin_dir, a.admin_name, issued.certificate_pem,
                                    issued.private_key_pem));
     CUSTOS_CHECK(write_authority(s, a.admin_dir, issued.ca_pem));

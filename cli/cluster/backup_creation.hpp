@@ -21,7 +21,8 @@ struct backup_request {
 result<boost::json::object> create_backup(session& s, const backup_request& a);
 
 inline constexpr const char* coordinator_backup_path = "/api/custos/v1/backup?with-principal=1";
-inline constexpr const char* cluster_backup_path = "/cluster/v1/backup?with-register=1";
+inline constexpr const char* cluster_backup_path =
+    "/cluster/v1/backup?with-register=1&with-key-list=1";
 
 /// Where a backup comes from.
 struct backup_source {

@@ -84,11 +84,12 @@ result<bj::object> recover_administrator(session& s, const recover_arguments& a)
     s.warn("the certificate is refused if " + a.name +
            " was ever removed, because this node's configuration cannot be read: " +
            config.failure().message);
-  const cluster::client_request request{
-      a.name, "", config ? protocol::current_generation(**config, a.name) : 0};
+  const cluster::client_request request{a.name, "",
+                                        config ? protocol::current_generation(**config, a.name) : 0,
+                                        runtime::system_clock_source()()};
   CUSTOS_CHECK(cluster::leave_command(
       *node, cluster::principal_command(a.name, role::administrator, "offline")));
-  CUSTOS_TRY(const auto issued, cluster::issue_client_certificate(*node->keys(), request));
+  CUSTOS_TRY(const auto issued, cluster::issue_offline(*node, request, "offline"));
   CUSTOS_CHECK(
       write_credentials(a.out_dir, a.name, issued.certificate_pem, issued.private_key_pem));
   return bj::object{{"certificate", a.out_dir + "/" + a.name + ".crt"},

@@ -6,6 +6,8 @@
 #include "adapters/text/strings.hpp"
 #include "cli/cluster/credentials.hpp"
 #include "cli/commands.hpp"
+#include "cli/coordinator/key_list_commands.hpp"
+#include "cli/coordinator/outliving_access.hpp"
 #include "cli/earlier/missing_routes.hpp"
 #include "cli/readable.hpp"
 #include "cli/warn.hpp"
@@ -21,21 +23,12 @@ namespace bj = boost::json;
 
 namespace {
 
-const std::string administrators_path = "/api/custos/v1/administrators";
-
-/// With the cluster whose nodes are meant, if the caller names one.
-std::string with_cluster(const session& s, const std::string& path) {
-  if (s.options().cluster.empty())
-    return path;
-  return path + (path.find('?') == std::string::npos ? "?" : "&") +
-         "cluster=" + segment(s.options().cluster);
-}
-
 struct admin_arguments {
   std::string name;
   bool read_only = false;
   std::string out_dir = ".";
   bool yes = false;
+  std::string key;
 };
 
 result<bj::object> add_admin(session& s, const admin_arguments& a) {
@@ -115,19 +108,41 @@ std::string note_on_access(const bj::value& one) {
   return text::joined(notes);
 }
 
-/// Returns the rows for a terminal: people and their unused invitations, without the site's own
-/// certificate. A caller who may not list tokens sees no invitations.
+std::string note_on_key(const bj::object& key, const std::string& on_owner) {
+  std::vector<std::string> notes;
+  if (json::is_true(key, "has_lapsed"))
+    notes.emplace_back("lapsed");
+  if (const auto server = json::text_of(key, "server"); !server.empty())
+    notes.push_back("stored on " + server);
+  if (!on_owner.empty())
+    notes.push_back(on_owner);
+  return text::joined(notes);
+}
+
+/// Returns the rows for a terminal: each key of each person and coordinator, and the unused
+/// invitations. A caller who may not list tokens sees no invitations.
 bj::array people_and_invitations(session& s, const bj::array& all) {
   bj::array out;
-  const auto add = [&out](const bj::object& one, const char* name, const std::string& note) {
-    out.push_back(bj::object{{"name", json::text_of(one, name)},
-                             {"role", json::text_of(one, "role")},
-                             {"since", json::text_of(one, "since")},
-                             {"note", note}});
+  const auto add = [&out](const bj::object& one, const char* name, const std::string& note,
+                          const bj::object& key = {}) {
+    bj::object row{{"name", json::text_of(one, name)}, {"role", json::text_of(one, "role")}};
+    for (const auto& [column, value] : key_columns(key))
+      row[column] = key.empty() ? bj::value("") : value;
+    if (key.empty())
+      row["since"] = json::text_of(one, "since");
+    row["note"] = note;
+    out.push_back(std::move(row));
   };
-  for (const auto& one : all)
-    if (!json::is_true(json::object_in(one), "protected"))
-      add(json::object_in(one), "name", note_on_access(one));
+  for (const auto& one : all) {
+    const auto& person = json::object_in(one);
+    const auto& keys = json::array_of(person, "keys");
+    const bool is_coordinator = json::is_true(person, "protected");
+    const auto note = is_coordinator ? std::string() : note_on_access(one);
+    for (const auto& key : keys)
+      add(person, "name", note_on_key(json::object_in(key), note), json::object_in(key));
+    if (keys.empty() && !is_coordinator)
+      add(person, "name", json::is_true(person, "has_all_keys") ? "has no key" : note);
+  }
   const auto tokens = or_empty_without_route(
       s.ask("GET", std::string("/api/custos/v1/join-tokens?patience-ms=1000")));
   if (!tokens)
@@ -139,10 +154,18 @@ bj::array people_and_invitations(session& s, const bj::array& all) {
   return out;
 }
 
-result<bj::value> list_admins(session& s) {
+result<bj::value> list_admins(session& s, const bool& only_keys) {
   CUSTOS_TRY(auto all, s.ask("GET", with_cluster(s, administrators_path)));
   if (s.options().output == "json" || !all.is_array())
     return all;
+  const auto lacks_keys = [](const bj::value& one) {
+    return !json::is_true(json::object_in(one), "has_all_keys");
+  };
+  if ((only_keys || is_for_people(s)) && std::ranges::any_of(all.get_array(), lacks_keys))
+    s.say("Other keys may work too, because the list is open or the nodes do not answer. See "
+          "`custos admin policy`.");
+  if (only_keys)
+    return bj::value(rows_of_accepted_keys(all.get_array()));
   if (const auto pem = runtime::read_certificate_file(s.options().ca))
     if (const auto ca = crypto::certificate_from_pem(as_bytes(*pem));
         ca && crypto::rekey_number(*ca) != 0)
@@ -161,11 +184,21 @@ result<bj::value> list_admins(session& s) {
 }
 
 result<bj::value> remove_admin(session& s, const admin_arguments& a) {
-  const auto path = administrators_path + "/" + segment(a.name) + (a.yes ? "?force=true" : "");
-  if (s.options().as_task)
+  const auto path = std::string(administrators_path) + "/" + segment(a.name) +
+                    (a.key.empty() ? "" : "/keys/" + segment(a.key)) + (a.yes ? "?force=true" : "");
+  if (s.options().as_task && a.key.empty())
     return s.ask("DELETE", with_cluster(s, path));
+  CUSTOS_CHECK(s.without_task());
+  // The logs are read afterwards, because the removal is urgent.
   CUSTOS_TRY(const bool is_complete, s.ask_and_warn("DELETE", with_cluster(s, path)));
-  s.say(a.name + (is_complete ? " has no access any more." : " was removed."));
+  const auto remaining = outliving_access(s, a.name);
+  for (const auto& warning : remaining)
+    warn(warning);
+  if (!a.key.empty())
+    s.say("The key " + a.key + " of " + a.name + " was removed.");
+  else
+    s.say(a.name +
+          (is_complete && remaining.empty() ? " has no access any more." : " was removed."));
   return bj::value();
 }
 
@@ -184,16 +217,22 @@ void add_admin_commands(command_set& commands) {
   add_folder(add, "--out-dir", a.out_dir, "Folder for NAME.crt and NAME.key")
       ->capture_default_str();
 
-  commands.command(group, "list", "List who has access, with which role, and since when",
-                   list_admins);
+  const auto [list, only_keys] = commands.command(
+      group, "list", "List who has access, with which role and keys, and since when", list_admins);
+  list->add_flag("--keys", only_keys, "List only the keys, with their makers and last uses");
 
   const auto [remove, r] = commands.command(
       group, "remove", "End a person's access at once, for the command line and the console",
       remove_admin);
   remove->add_option("NAME", r.name, "Name, as `custos admin list` shows it")->required();
+  remove->add_option("--key-id", r.key, "Remove only this key, such as that of a lost laptop")
+      ->type_name("ID")
+      ->check(CLI::Validator(
+          [](const std::string& id) { return id.empty() ? "expected an id" : ""; }, ""));
   remove->add_flag(
       "--yes", r.yes,
       "Proceed even if this is you or the last administrator, or if the nodes do not respond");
+  add_key_list_commands(commands, group);
 }
 
 } // namespace custos::cli

@@ -1,5 +1,6 @@
 // custos user, custos role: who may call the coordinator by password, and what they may do.
 
+#include "adapters/json/member.hpp"
 #include "adapters/json/quoted.hpp"
 #include "adapters/process/password_input.hpp"
 #include "adapters/text/strings.hpp"
@@ -74,8 +75,11 @@ result<void> add_user(session& s, const user_arguments& a) {
 
 result<void> set_user_password(session& s, const user_arguments& a) {
   CUSTOS_TRY(auto body, with_password(crypto::wiped_text("{"), a));
-  CUSTOS_CHECK(
-      s.ask_with("PUT", users_path + "/" + segment(a.name) + "/password", std::move(body)));
+  CUSTOS_TRY(const auto answer,
+             s.ask_with("PUT", users_path + "/" + segment(a.name) + "/password?report=true",
+                        std::move(body)));
+  for (const auto& warning : json::texts_of(json::object_in(answer), "warnings"))
+    s.warn(warning);
   return {};
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/audit/changes/sentences.hpp"
 #include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/since.hpp"
 #include "messages/host_identity.hpp"
@@ -99,6 +100,37 @@ deciding_records(const std::vector<audit::logged_change>& changes,
   return out;
 }
 
+/// Returns the keys that a record has withdrawn, or none unless it names them all and leaves the
+/// generation as it was.
+std::vector<std::string> single_keys_in(const audit::logged_change& change) {
+  const auto& generation = change.member("generation").to;
+  const auto* listed = change.member("keys").to.if_array();
+  if (listed == nullptr)
+    listed = change.member("keys.added").to.if_array();
+  if (listed == nullptr || !(generation.is_null() || generation == 0))
+    return {};
+  std::vector<std::string> out;
+  for (const auto& one : *listed) {
+    if (!one.is_string() ||
+        !text::is_lower_hex(one.get_string(), 2 * sizeof(crypto::sha256_digest)))
+      return {};
+    out.emplace_back(one.get_string());
+  }
+  return out;
+}
+
+result<void> repeat_key_removal(cluster::config_state& state, const std::string& name,
+                                const std::vector<std::string>& keys, repeated_changes& out) {
+  const auto config = state.snapshot();
+  const auto stored = config->withdrawals.find(name);
+  auto next = stored == config->withdrawals.end() ? withdrawal{name} : stored->second;
+  for (const auto& key : keys)
+    if (std::ranges::count(next.keys, key) == 0)
+      next.keys.push_back(key);
+  out.withdrawals.push_back(next);
+  return put_offline(state, name, next);
+}
+
 /// Withdraws all earlier certificates of an administrator, and removes one who was removed.
 result<void> repeat_withdrawal(cluster::config_state& state, const audit::logged_change& change,
                                repeated_changes& out) {
@@ -179,7 +211,12 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     bool is_repeated =
         change.name() != coordinator_principal &&
         change.object.starts_with(change.action == "config.erase" ? "principals/" : "withdrawals/");
-    if (is_repeated) {
+    const auto keys = change.object.starts_with("withdrawals/") ? single_keys_in(change)
+                                                                : std::vector<std::string>();
+    if (!keys.empty()) {
+      CUSTOS_CHECK(repeat_key_removal(state, change.name(), keys, out));
+      is_repeated = true;
+    } else if (is_repeated) {
       CUSTOS_CHECK(repeat_withdrawal(state, change, out));
     } else if (change.action == "user.remove") {
       // Even if the name was used again, the backup has the password of the person who was removed.

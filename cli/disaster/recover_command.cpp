@@ -152,6 +152,25 @@ result<void> let_coordinator_go_on_alone() {
   return runtime::systemctl({"start", "custos-coordinator"});
 }
 
+/// The node refuses a former standby until that has replaced its expired certificate.
+bool may_pass_at_comeback(const error& why) {
+  return may_pass_at_restart(why) || why.code == errc::unauthenticated ||
+         why.code == errc::forbidden;
+}
+
+result<void> withdraw_lost_servers(session& s, const std::string& passphrase_file) {
+  const auto& cluster = s.options().cluster;
+  const auto path =
+      "/api/custos/v1/lost-servers" + (cluster.empty() ? "" : "?cluster=" + segment(cluster));
+  const auto attempt = [&]() -> result<void> {
+    CUSTOS_TRY(const auto options, as_local_coordinator(s, passphrase_file));
+    session local(options);
+    CUSTOS_CHECK(local.ask_and_warn("DELETE", path));
+    return {};
+  };
+  return keep_trying(s, attempt, may_pass_at_comeback);
+}
+
 result<void> recover_site(session& s, const site_recovery_arguments& a) {
   CUSTOS_CHECK(check_installed("node"));
   if (!cluster::is_initialized(node_data_folder))
@@ -173,19 +192,15 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
   if (status.members.size() > 1 || status.log == "etcd")
     CUSTOS_CHECK(let_node_go_on_alone(a.passphrase_file));
   CUSTOS_CHECK(let_coordinator_go_on_alone());
+  CUSTOS_CHECK(withdraw_lost_servers(s, a.passphrase_file));
   return finish_comeback(s, a.passphrase_file, {});
 }
 
 } // namespace
 
 result<void> finish_comeback(session& s, const std::string& passphrase_file, bj::object shown) {
-  // The node refuses a former standby until that has replaced its expired certificate.
-  const auto may_pass = [](const error& why) {
-    return may_pass_at_restart(why) || why.code == errc::unauthenticated ||
-           why.code == errc::forbidden;
-  };
   CUSTOS_CHECK(keep_trying(
-      s, [&] { return ensure_local_login(s, passphrase_file); }, may_pass));
+      s, [&] { return ensure_local_login(s, passphrase_file); }, may_pass_at_comeback));
   CUSTOS_TRY(const auto options, as_local_coordinator(s, passphrase_file));
   CUSTOS_TRY(const auto valid, with_valid_certificate(s, options, {first_node_url("127.0.0.1")}));
   session local(valid);

@@ -11,6 +11,7 @@
 #include "cli/disaster/later_changes.hpp"
 #include "cli/disaster/later_records.hpp"
 #include "cli/disaster/restored_inventory.hpp"
+#include "cli/disaster/restored_keys.hpp"
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
@@ -19,7 +20,7 @@
 #include "cluster/backup/restore.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/store/bootstrap.hpp"
-#include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/key_list.hpp"
 #include "runtime/program/last_backup.hpp"
 #include "runtime/program/machine_name.hpp"
 
@@ -47,6 +48,7 @@ struct restore_plan {
   repeated_changes later;
   restored_inventory inventory;
   cluster::node_request node;
+  std::vector<std::string> remaining_logins; ///< A warning about each that a lost server had.
 };
 
 result<void> open_site_backup(const site_restore_arguments& a, restore_plan& out) {
@@ -104,6 +106,7 @@ result<restore_plan> plan_restore(const site_restore_arguments& a) {
   CUSTOS_TRY(out.later, repeat_restrictions(state, changes, out.about.created));
   CUSTOS_CHECK(apply_offline(
       state, cluster::principal_command(coordinator_principal, role::administrator, "restore")));
+  CUSTOS_TRY(out.remaining_logins, end_keys_of_lost_servers(out.cluster, out.later));
   CUSTOS_CHECK(confirm_restored_keys(state));
   out.node.name = runtime::machine_name();
   CUSTOS_TRY(out.inventory,
@@ -147,8 +150,8 @@ result<void> restore_local_coordinator(const server_arguments& server, const res
       return {};
   const auto generation =
       protocol::current_generation(*plan.cluster.state.snapshot(), coordinator_principal);
-  CUSTOS_TRY(const auto issued, cluster::issue_client_certificate(
-                                    plan.cluster.keys, {coordinator_principal, "", generation}));
+  CUSTOS_TRY(const auto issued,
+             issue_on_local_node({coordinator_principal, "", generation}, "restore"));
   CUSTOS_CHECK(files::replace_file(cluster_ca_file, as_bytes(issued.ca_pem), 0644));
   CUSTOS_CHECK(install_client_certificate(server, issued.certificate_pem, issued.private_key_pem));
   if (const auto failed = files::make_folders(coordinator_data_folder))
@@ -184,6 +187,11 @@ void describe_restore(const session& s, const restore_plan& plan, bool has_audit
        plan.about.created + (is_repeated ? " and before that restore" : "") +
        " are lost, including quarantines, revocations and removed administrators. Hosts that "
        "joined later must join again.");
+  for (const auto& warning : is_repeated ? std::vector<std::string>() : plan.remaining_logins)
+    warn(warning);
+  if (!is_repeated && !protocol::key_policy_of(*plan.cluster.state.snapshot()).closed)
+    warn("The backup has no closed list of accepted keys, so keys of the lost servers and logins "
+         "from after the backup may still work. Run `custos admin close-list`.");
   if (plan.cluster.key_register.empty())
     warn("The backup has no register of keys. It fills again as hosts use their keys.");
   if (plan.later.undoes_rekey)

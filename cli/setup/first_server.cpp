@@ -6,7 +6,6 @@
 #include "cli/cluster/node_key_options.hpp"
 #include "cli/setup/context.hpp"
 #include "cli/setup/local_coordinator.hpp"
-#include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/program/machine_name.hpp"
 
@@ -21,6 +20,7 @@ result<cluster::client_credentials> create_cluster(const session& s, const std::
   cluster::init_options init;
   init.data_dir = node_data_folder;
   init.cluster_name = name;
+  init.stores_login = true;
   init.node_name = runtime::machine_name();
   runtime::sort_addresses({server.own_address(), "127.0.0.1"}, init.dns_names, init.ip_addresses);
   init.cluster_address = server.link_address();
@@ -36,10 +36,7 @@ result<cluster::client_credentials> create_cluster(const session& s, const std::
 
 /// An earlier run has created the node, but ended before it stored the administrator's key.
 result<cluster::client_credentials> reissue_administrator() {
-  const auto access = cluster::node_key_access_of(node_key_arguments().tcti, "");
-  CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, access));
-  return cluster::issue_client_certificate(*node->keys(),
-                                           {std::string(cluster::first_administrator), ""});
+  return issue_on_local_node({std::string(cluster::first_administrator), ""}, "init");
 }
 
 } // namespace

@@ -83,6 +83,12 @@ result<void> enable_coordinator(const server_arguments& server) {
   return runtime::systemctl({"enable", "--now", "custos-coordinator"});
 }
 
+result<cluster::client_credentials> issue_on_local_node(const cluster::client_request& request,
+                                                        std::string_view by) {
+  CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, local_key_access()));
+  return cluster::issue_offline(*node, request, by, node->identity().name);
+}
+
 result<void> certify_coordinator(const server_arguments& server) {
   CUSTOS_CHECK(check_installed("coordinator"));
   std::error_code unreadable;
@@ -92,8 +98,8 @@ result<void> certify_coordinator(const server_arguments& server) {
                          file +
                              " belongs to an earlier coordinator. Delete it if that was removed");
   CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, local_key_access()));
-  CUSTOS_TRY(const auto issued,
-             cluster::issue_client_certificate(*node->keys(), {coordinator_principal, ""}));
+  CUSTOS_TRY(const auto issued, cluster::issue_offline(*node, {coordinator_principal, ""},
+                                                       "new-server", node->identity().name));
   const auto ca = files::read_text_file(cluster_ca_file, files::pem_file_bytes_max);
   const auto is_in_file = [&ca](const crypto::certificate& one) {
     return ca->find(one.pem()) != std::string::npos;

@@ -2,6 +2,7 @@
 // The coordinator on this machine, as `custos init` and `custos join` set it up.
 
 #include "cli/setup/local_server.hpp"
+#include "cluster/store/bootstrap.hpp"
 
 namespace custos::cli {
 
@@ -43,5 +44,10 @@ result<global_options> as_local_coordinator(const session& s, const std::string&
 /// machine's coordinator. Fails unless the caller is root.
 result<boost::json::value> request_local_login(const session& s, const std::string& csr,
                                                const std::string& passphrase_file);
+
+/// Issues a certificate whose key stays on this server, with this server's node, which must be
+/// stopped. The node puts the key on the list when it starts.
+result<cluster::client_credentials> issue_on_local_node(const cluster::client_request& request,
+                                                        std::string_view by);
 
 } // namespace custos::cli

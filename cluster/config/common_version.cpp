@@ -5,6 +5,7 @@
 #include "messages/host_identity.hpp"
 #include "messages/key_owner.hpp"
 #include "messages/protocol/config_batch.hpp"
+#include "messages/protocol/key_list.hpp"
 
 #include <algorithm>
 
@@ -151,6 +152,8 @@ const char* of_version_14(const config_object& object) {
 } // namespace
 
 object_version first_version_of(const config_object& object) {
+  if (is_of_key_list(kind_of(object)))
+    return {protocol::cluster_version_key_lists, "/"};
   if (const auto* const member = of_version_14(object))
     return {cluster_version_boot_facts, member};
   if (const auto* const member = of_version_13(object))
@@ -193,6 +196,7 @@ result<void> check_erasable(object_kind kind, std::string_view name, std::uint32
   if ((cluster < 3 && (kind == object_kind::host_boots || has_spaces)) ||
       (cluster < cluster_version_owners && kind == object_kind::key_holder) ||
       (cluster < cluster_version_identities && kind == object_kind::quarantine) ||
+      (cluster < protocol::cluster_version_key_lists && is_of_key_list(kind)) ||
       (cluster < cluster_version_withdrawals && kind == object_kind::withdrawal) ||
       (cluster < cluster_version_key_revocations && kind == object_kind::key_revocation))
     return no_such_object("", "there is no such object");

@@ -19,6 +19,7 @@
 //  13  firmware of images; boots that wait for approval; the claim `tpm`
 //  14  rejected boots; the facts of a waiting boot; who made a quarantine, when and why;
 //      settings, signers and revocation lists of images
+//  15  the list of accepted keys
 
 #include "messages/configuration/config_codec.hpp"
 
@@ -28,7 +29,7 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 14;
+inline constexpr std::uint32_t cluster_version_newest = 15;
 /// From here on, the cluster's own keys can be replaced.
 inline constexpr std::uint32_t cluster_version_rekeys = 11;
 /// From here on, client certificates can be withdrawn.

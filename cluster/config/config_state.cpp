@@ -26,7 +26,8 @@ bool is_kind(object_kind kind) {
 
 bool is_shared(object_kind kind) {
   return kind != object_kind::host && kind != object_kind::cluster_version &&
-         kind != object_kind::host_boots && kind != object_kind::quarantine;
+         kind != object_kind::host_boots && kind != object_kind::quarantine &&
+         !is_of_key_list(kind);
 }
 
 /// Every part with its length before it, so that no two commands have the same octets.
@@ -87,7 +88,8 @@ crypto::sha256_digest config_state::state_hash() const {
   octet_writer all;
   all(revision_, *fingerprint, table(object_kind::host).hash(), memory_.hash());
   for (const auto later :
-       {object_kind::cluster_version, object_kind::host_boots, object_kind::quarantine})
+       {object_kind::cluster_version, object_kind::host_boots, object_kind::quarantine,
+        object_kind::accepted_key, object_kind::key_policy})
     if (const auto& objects = table(later); !objects.empty())
       all(objects.hash());
   return crypto::sha256(all.take());
@@ -354,7 +356,8 @@ constexpr std::tuple shown_in{
     &config_snapshot::version,       &config_snapshot::boots,
     &config_snapshot::key_holders,   &config_snapshot::key_revocations,
     &config_snapshot::withdrawals,   &config_snapshot::rekeys,
-    &config_snapshot::quarantines};
+    &config_snapshot::quarantines,   &config_snapshot::accepted_keys,
+    &config_snapshot::key_policies};
 
 /// The very object, not a copy.
 template <class T, std::size_t Shards>

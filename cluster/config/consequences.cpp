@@ -1,5 +1,6 @@
 #include "cluster/config/consequences.hpp"
 
+#include "cluster/config/key_list_writes.hpp"
 #include "messages/causes.hpp"
 #include "messages/host_identity.hpp"
 
@@ -146,7 +147,7 @@ object_writes consequences_of(const config_snapshot& before, const object_write&
   if (write.kind == object_kind::base_image &&
       (value == nullptr || !before.base_images.contains(write.name)))
     return without_approvals_of(before, write.name);
-  return {};
+  return key_list_consequences(before, write);
 }
 
 } // namespace custos::cluster

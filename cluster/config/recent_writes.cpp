@@ -4,7 +4,7 @@ namespace custos::cluster {
 
 namespace {
 
-constexpr std::size_t recent_changes_max = 4096;
+constexpr std::size_t recent_objects_max = 16384;
 constexpr std::size_t recent_document_bytes_max = 64U << 20U;
 
 } // namespace
@@ -26,24 +26,27 @@ std::vector<written_object> objects_written(const config_state& state,
 
 void recent_writes::add(std::uint64_t revision, std::vector<written_object> objects) {
   const std::lock_guard guard(mutex_);
-  while (by_revision_.size() >= recent_changes_max || bytes_ > recent_document_bytes_max)
-    extract(by_revision_.begin()->first);
-  if (const auto [at, is_new] = by_revision_.emplace(revision, std::move(objects)); is_new)
-    for (const auto& one : at->second)
-      bytes_ += one.before.size() + one.after.size();
+  while (written_.size() >= recent_objects_max || bytes_ > recent_document_bytes_max)
+    extract(place(written_.begin()->first));
+  for (auto& one : objects) {
+    place at{revision, one.kind, one.name};
+    extract(at);
+    bytes_ += one.before.size() + one.after.size();
+    written_.emplace(std::move(at), std::move(one));
+  }
 }
 
-std::vector<written_object> recent_writes::take(std::uint64_t revision) {
+std::optional<written_object> recent_writes::take(std::uint64_t revision, object_kind kind,
+                                                  const std::string& name) {
   const std::lock_guard guard(mutex_);
-  return extract(revision);
+  return extract({revision, kind, name});
 }
 
-std::vector<written_object> recent_writes::extract(std::uint64_t revision) {
-  const auto found = by_revision_.extract(revision);
+std::optional<written_object> recent_writes::extract(const place& at) {
+  const auto found = written_.extract(at);
   if (!found)
-    return {};
-  for (const auto& one : found.mapped())
-    bytes_ -= one.before.size() + one.after.size();
+    return std::nullopt;
+  bytes_ -= found.mapped().before.size() + found.mapped().after.size();
   return std::move(found.mapped());
 }
 

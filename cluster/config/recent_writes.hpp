@@ -7,6 +7,7 @@
 
 #include <map>
 #include <mutex>
+#include <tuple>
 
 namespace custos::cluster {
 
@@ -18,14 +19,17 @@ class recent_writes {
 public:
   /// Forgets the oldest changes beyond a limit, because not every caller takes its own.
   void add(std::uint64_t revision, std::vector<written_object> objects);
-  /// Returns the objects of a revision once, or none if they are not known.
-  std::vector<written_object> take(std::uint64_t revision);
+  /// Returns what a revision has written to an object, once, or nullopt if that is not known.
+  std::optional<written_object> take(std::uint64_t revision, object_kind kind,
+                                     const std::string& name);
 
 private:
-  std::vector<written_object> extract(std::uint64_t revision);
+  /// Changes of hosts and keys do not raise the revision, so it does not identify a change.
+  using place = std::tuple<std::uint64_t, object_kind, std::string>;
+  std::optional<written_object> extract(const place& at);
 
   std::mutex mutex_;
-  std::map<std::uint64_t, std::vector<written_object>> by_revision_;
+  std::map<place, written_object> written_;
   std::size_t bytes_ = 0;
 };
 

@@ -19,7 +19,8 @@ std::size_t kinds_in(std::uint8_t version) {
                                   : version < 10 ? object_kind::key_revocation
                                   : version < 11 ? object_kind::withdrawal
                                   : version < 12 ? object_kind::rekey
-                                                 : object_kind::quarantine);
+                                  : version < 15 ? object_kind::quarantine
+                                                 : object_kind::key_policy);
 }
 
 std::uint8_t version_of(const config_state& state) {
@@ -27,8 +28,11 @@ std::uint8_t version_of(const config_state& state) {
   constexpr std::uint8_t with_key_revocations = 8;
   constexpr std::uint8_t with_withdrawals = 10;
   constexpr std::uint8_t with_rekeys = 11;
-  if (state.count(object_kind::quarantine) != 0)
+  constexpr std::uint8_t with_quarantines = 12;
+  if (state.count(object_kind::accepted_key) + state.count(object_kind::key_policy) != 0)
     return state_image_version_max;
+  if (state.count(object_kind::quarantine) != 0)
+    return with_quarantines;
   if (state.count(object_kind::rekey) != 0)
     return with_rekeys;
   if (state.count(object_kind::withdrawal) != 0)

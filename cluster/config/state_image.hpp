@@ -9,7 +9,8 @@
 // An operation is as octets_of() writes it, with its length(4) before it; an object is length(1) ||
 // name || length(4) || canonical document. Kinds are in the order of their numbers, and all there
 // up to the last that the version has: consumer principals of version 1, the cluster's version
-// of 2, boots of hosts of 3, key holders of 5, revoked keys of 8, withdrawals of 10, rekeys of 11.
+// of 2, boots of hosts of 3, key holders of 5, revoked keys of 8, withdrawals of 10, rekeys of 11,
+// quarantines of 12, accepted keys and their policy of 15.
 // An image has a version from 5 up only if it has such objects, and never one above the cluster's.
 // Objects are in the order of their names. Numbers are big-endian. Secrets in it are sealed as they
 // are in the store.
@@ -18,7 +19,7 @@
 
 namespace custos::cluster {
 
-inline constexpr std::uint8_t state_image_version_max = 12;
+inline constexpr std::uint8_t state_image_version_max = 15;
 /// Largest image that is read.
 inline constexpr std::size_t state_image_bytes_max = std::size_t{2} << 30U;
 

@@ -13,6 +13,8 @@ std::string write_roster_entry(const roster_entry& entry) {
   if (!entry.next_key.empty() || entry.accepts_notes)
     out(sized<std::uint16_t>(entry.rekey_attempt), sized<std::uint16_t>(entry.next_key),
         entry.accepts_notes);
+  if (entry.accepts_notes && entry.reads_sealed_factors)
+    out(true);
   return std::string(as_text(out.view()));
 }
 
@@ -28,6 +30,8 @@ roster_entry read_roster_entry(std::string_view info) {
   else if (!in(sized<std::uint16_t>(out.rekey_attempt), sized<std::uint16_t>(out.next_key),
                out.accepts_notes))
     out.rekey_attempt.clear();
+  else if (!in(out.reads_sealed_factors))
+    out.reads_sealed_factors = false;
   return out;
 }
 

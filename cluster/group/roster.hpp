@@ -12,11 +12,12 @@ struct roster_entry {
   std::string name;
   std::string url; ///< Callers reach the coordinator here. Its link has the same host.
   std::uint16_t link_port = 0;
-  std::string etcd_prefix = {};   ///< This is empty if its configuration does not name etcd.
-  std::string key_id = {};        ///< The id of its client key. An earlier release reports none.
-  std::string rekey_attempt = {}; ///< The attempt at a rekey for which it has made `next_key`.
-  bytes next_key = {};            ///< The public half of its next client key, in DER.
-  bool accepts_notes = false;     ///< It understands adapters/http/forwarded.hpp.
+  std::string etcd_prefix = {};      ///< This is empty if its configuration does not name etcd.
+  std::string key_id = {};           ///< The id of its client key. An earlier release reports none.
+  std::string rekey_attempt = {};    ///< The attempt at a rekey for which it has made `next_key`.
+  bytes next_key = {};               ///< The public half of its next client key, in DER.
+  bool accepts_notes = false;        ///< It understands adapters/http/forwarded.hpp.
+  bool reads_sealed_factors = false; ///< This implies `accepts_notes`.
 
   friend bool operator==(const roster_entry&, const roster_entry&) = default;
 };

@@ -284,7 +284,8 @@ void replica::deliver(const raft::delivered_entry& entry) {
   const auto change = state_.judge(*command, entry.index);
   add_changes(state_changes_, state_, change);
   if (change.writes && !change.repeated && changes_.contains(command->command.operation_id))
-    out_.written[change.outcome.revision] = objects_written(state_, change);
+    std::ranges::move(objects_written(state_, change),
+                      std::back_inserter(out_.written[change.outcome.revision]));
   state_.commit(change);
   state_.set_applied(entry.index);
   out_.state_changed = out_.state_changed || change.writes;

@@ -5,9 +5,11 @@
 #include "cluster/config/command_codec.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/config/config_storage.hpp"
-#include "messages/protocol/client_certificate.hpp"
+#include "cluster/config/key_list_writes.hpp"
+#include "messages/protocol/key_list.hpp"
 
 #include <algorithm>
+#include <ctime>
 
 namespace custos::cluster {
 
@@ -58,10 +60,11 @@ crypto::secret_bytes private_key_pem(const crypto::key& key) {
 }
 
 result<std::string> certify_client(const cluster_keys& keys, const std::string& name,
-                                   std::int64_t generation, const crypto::key& key) {
+                                   std::int64_t generation, const crypto::key& key,
+                                   std::int64_t offline_at) {
   auto wanted = crypto::undated_request();
   wanted.common_name = name;
-  wanted.organization = protocol::organization_of(generation);
+  wanted.organization = protocol::organization_of(generation, offline_at);
   wanted.client_auth = true;
   CUSTOS_TRY(const auto issued,
              crypto::issue_certificate(wanted, key, keys.ca_key, &keys.ca_certificate));
@@ -79,9 +82,27 @@ result<client_credentials> issue_client_certificate(const cluster_keys& keys,
   } else {
     CUSTOS_TRY(key, key_of_csr(request));
   }
-  CUSTOS_TRY(out.certificate_pem, certify_client(keys, request.name, request.generation, key));
+  CUSTOS_TRY(out.certificate_pem,
+             certify_client(keys, request.name, request.generation, key, request.offline_at));
   out.ca_pem = keys.ca_certificate.pem();
   return out;
+}
+
+result<accepted_key> entry_for_credentials(const client_credentials& issued, std::string_view by,
+                                           std::string server) {
+  CUSTOS_TRY(const auto certificate,
+             crypto::certificate_from_pem(as_bytes(issued.certificate_pem)));
+  auto out = protocol::entry_for_new(certificate, by, std::time(nullptr));
+  out.server = std::move(server);
+  return out;
+}
+
+result<client_credentials> issue_offline(node_store& node, const client_request& request,
+                                         std::string_view by, std::string server) {
+  CUSTOS_TRY(auto issued, issue_client_certificate(*node.keys(), request));
+  CUSTOS_TRY(const auto key, entry_for_credentials(issued, by, std::move(server)));
+  CUSTOS_CHECK(leave_command(node, accept_key_command(key)));
+  return issued;
 }
 
 config_command principal_command(std::string name, role may, std::string actor) {
@@ -110,13 +131,23 @@ result<initialized> init_cluster(const init_options& options) {
   CUSTOS_TRY(const auto identity, make_node_identity(keys, node));
   CUSTOS_TRY(auto administrator,
              issue_client_certificate(keys, {std::string(first_administrator), {}}));
-  const config_state empty;
-  CUSTOS_TRY(const auto first, empty.apply(principal_command(std::string(first_administrator),
-                                                             role::administrator, "init")));
-  CUSTOS_TRY(const auto newest, first.next.apply(raise_to(cluster_version_newest)));
+  CUSTOS_TRY(const auto key, entry_for_credentials(administrator, "init",
+                                                   options.stores_login ? options.node_name : ""));
+  const key_policy policy{.closed = true};
+  config_state state;
+  for (const auto& command :
+       {principal_command(std::string(first_administrator), role::administrator, "init"),
+        raise_to(cluster_version_newest), accept_key_command(key),
+        config_command{.kind = object_kind::key_policy,
+        .name = policy.name,
+        .document = write_object(policy),
+        .actor = "init"}}) {
+    CUSTOS_TRY(const auto change, state.plan(command));
+    state.commit(change);
+  }
   CUSTOS_TRY(const auto address, replica::parse_link_address(cluster_address_of(node)));
   CUSTOS_CHECK(create_node_store(options.data_dir,
-                                 {keys, first_data_key_ring(), identity, &newest.next, address},
+                                 {keys, first_data_key_ring(), identity, &state, address},
                                  options.node_key));
   return initialized{keys.cluster_id, std::move(administrator)};
 }

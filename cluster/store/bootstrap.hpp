@@ -48,6 +48,7 @@ struct init_options {
   std::string cluster_address = {};      ///< of node_request
   std::string issuer;                    ///< empty: https:// and the first name or address
   node_key_request node_key = {};        ///< how the node keeps its secrets
+  bool stores_login = false;             ///< The first administrator's key stays on this server.
 };
 
 /// The administrator "admin" is a principal of the new configuration; whoever calls writes the
@@ -67,17 +68,28 @@ struct client_request {
   std::string name;            ///< principal's name: the certificate's CN
   std::string csr_pem;         ///< empty: a key is made here
   std::int64_t generation = 0; ///< The current generation of that name.
+  std::int64_t offline_at = 0; ///< As in protocol::organization_of().
 };
 
 /// Issues a client certificate for a public key. Returns it in PEM, followed by the links from the
 /// cluster's former CAs.
 result<std::string> certify_client(const cluster_keys& keys, const std::string& name,
-                                   std::int64_t generation, const crypto::key& key);
+                                   std::int64_t generation, const crypto::key& key,
+                                   std::int64_t offline_at = 0);
 
 /// Issues a client certificate. The principal must also be in the configuration (document_of) or
 /// the certificate opens nothing. A CSR's CN must be the name or empty.
 result<client_credentials> issue_client_certificate(const cluster_keys& keys,
                                                     const client_request& request);
+
+/// Returns the entry for the list of accepted keys of credentials that are issued now.
+result<accepted_key> entry_for_credentials(const client_credentials& issued, std::string_view by,
+                                           std::string server = {});
+
+/// Issues a client certificate on a node that does not run, and leaves the command that puts its
+/// key on the list. `server` is as in accepted_key.
+result<client_credentials> issue_offline(node_store& node, const client_request& request,
+                                         std::string_view by, std::string server = {});
 
 /// The command that makes the principal: put principals/NAME {"role":...}.
 config_command principal_command(std::string name, role may, std::string actor);

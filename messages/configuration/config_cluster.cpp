@@ -18,6 +18,15 @@ bool is_jwe(std::string_view given) {
   return std::count(given.begin(), given.end(), '.') == 4 && is_spelled_with("-_.", given);
 }
 
+constexpr std::size_t key_digest_chars = 64;
+constexpr range exact_number{0, std::int64_t{1} << 53U};
+
+bool is_key_digest(std::string_view given) {
+  return given.size() == key_digest_chars &&
+         given.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+const text key_digest{key_digest_chars, is_key_digest, "a SHA-256 digest in lower-case hex"};
+
 struct wrapped_keys {
   static result<void> read(json::object& o, std::string_view name,
                            std::map<std::string, std::string>& out) {
@@ -42,19 +51,29 @@ void members(auto& v, like<principal> auto& x) {
 }
 
 void members(auto& v, like<withdrawal> auto& x) {
-  constexpr std::size_t digest_chars = 64;
-  constexpr std::int64_t generation_max = std::int64_t{1} << 53U;
-  constexpr auto is_digest = [](std::string_view given) {
-    return given.size() == digest_chars &&
-           given.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-  };
-  v.always("generation", x.generation, range{0, generation_max});
-  const texts<text> digests{withdrawn_keys_max,
-                            {},
-                            "each key once",
-                            {digest_chars, is_digest, "a SHA-256 digest in lower-case hex"}};
+  v.always("generation", x.generation, exact_number);
+  const texts<text> digests{withdrawn_keys_max, {}, "each key once", key_digest};
   v("keys", x.keys, digests);
   v("dated_keys", x.dated_keys, digests);
+}
+
+void members(auto& v, like<accepted_key> auto& x) {
+  constexpr std::size_t maker_bytes_max = 256;
+  const text plain_name{object_name_bytes_max, is_object_name, "a name"};
+  v.required("owner", x.owner, plain_name);
+  v.required("key_id", x.key_id, key_digest);
+  v("generation", x.generation, exact_number);
+  v("by", x.by, text{maker_bytes_max});
+  v("since", x.since, exact_number);
+  v("used", x.used, exact_number);
+  v("server", x.server, plain_name);
+  v("unlocked_until", x.unlocked_until, exact_number);
+}
+
+void members(auto& v, like<key_policy> auto& x) {
+  v.always("closed", x.closed, flag{});
+  v("lapse_days", x.lapse_days, range{0, lapse_days_max});
+  v("requires_code", x.requires_code, flag{});
 }
 
 void members(auto& v, like<rekey_grant> auto& x) {
@@ -86,12 +105,16 @@ void members(auto& v, like<data_key> auto& x) {
 
 template struct kind<principal>;
 template struct kind<withdrawal>;
+template struct kind<accepted_key>;
+template struct kind<key_policy>;
 template struct kind<rekey_record>;
 template struct kind<cluster_version>;
 template struct kind<data_key>;
 
 template struct tolerant<principal>;
 template struct tolerant<withdrawal>;
+template struct tolerant<accepted_key>;
+template struct tolerant<key_policy>;
 template struct tolerant<rekey_record>;
 template struct tolerant<cluster_version>;
 template struct tolerant<data_key>;

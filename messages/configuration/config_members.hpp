@@ -203,5 +203,7 @@ extern template struct kind<key_revocation>;
 extern template struct kind<withdrawal>;
 extern template struct kind<rekey_record>;
 extern template struct kind<host_quarantine>;
+extern template struct kind<accepted_key>;
+extern template struct kind<key_policy>;
 
 } // namespace custos::cluster::codec

@@ -9,6 +9,15 @@ namespace {
 
 /// A principal's name has no spaces, so it cannot imitate this.
 constexpr std::string_view generation_prefix = "Custos generation ";
+constexpr std::string_view offline_prefix = " offline ";
+
+std::int64_t number_in_subject(const crypto::certificate& one, std::string_view prefix) {
+  const auto subject = one.subject();
+  std::int64_t out = 0;
+  if (const auto at = subject.find(prefix); at != std::string::npos)
+    std::from_chars(subject.data() + at + prefix.size(), subject.data() + subject.size(), out);
+  return out;
+}
 
 } // namespace
 
@@ -20,17 +29,18 @@ std::string key_id_of(const crypto::key& one) {
   return crypto::hex(crypto::sha256(one.spki_der()));
 }
 
-std::string organization_of(std::int64_t generation) {
-  return generation == 0 ? "Custos" : std::string(generation_prefix) + std::to_string(generation);
+std::string organization_of(std::int64_t generation, std::int64_t offline_at) {
+  auto out =
+      generation == 0 ? "Custos" : std::string(generation_prefix) + std::to_string(generation);
+  return offline_at == 0 ? out : out.append(offline_prefix).append(std::to_string(offline_at));
+}
+
+std::int64_t offline_time_of(const crypto::certificate& one) {
+  return number_in_subject(one, offline_prefix);
 }
 
 std::int64_t generation_of(const crypto::certificate& one) {
-  const auto subject = one.subject();
-  std::int64_t out = 0;
-  if (const auto at = subject.find(generation_prefix); at != std::string::npos)
-    std::from_chars(subject.data() + at + generation_prefix.size(), subject.data() + subject.size(),
-                    out);
-  return out;
+  return number_in_subject(one, generation_prefix);
 }
 
 std::int64_t current_generation(const config_snapshot& config, const std::string& name) {
@@ -52,8 +62,8 @@ result<void> check_not_withdrawn(const crypto::certificate& one, const config_sn
                            std::ranges::count(ended.dated_keys, key) == 0;
   if (is_unlisted || std::ranges::count(ended.keys, key) != 0)
     return field_error(errc::forbidden, "client certificate",
-                       "the key of this certificate was withdrawn when its coordinator was "
-                       "removed. Get a new one with `custos cluster certificate`");
+                       "the key of this certificate was withdrawn. Ask an administrator for a new "
+                       "login, or for a certificate from `custos cluster certificate`");
   return {};
 }
 

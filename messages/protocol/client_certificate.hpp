@@ -16,7 +16,10 @@ std::string key_id_of(const crypto::certificate& one);
 std::string key_id_of(const crypto::key& one);
 
 /// Returns the organization in the subject of a certificate of this generation.
-std::string organization_of(std::int64_t generation);
+/// `offline_at` is the time at which a command without a running node issues it, or 0.
+std::string organization_of(std::int64_t generation, std::int64_t offline_at = 0);
+/// Returns that time, or 0 if the certificate has none.
+std::int64_t offline_time_of(const crypto::certificate& one);
 /// Returns the generation in the certificate's subject, or 0 if it has none.
 std::int64_t generation_of(const crypto::certificate& one);
 /// Returns the generation that new certificates of this name get.

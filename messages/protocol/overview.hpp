@@ -85,6 +85,20 @@ struct daily_backups_overview {
 };
 BOOST_DESCRIBE_STRUCT(daily_backups_overview, (), (are_on, secret_on, nights, secret_on_removed))
 
+/// A coordinator's key that lies on a server, although no coordinator uses it.
+struct stray_key {
+  std::string server;
+  std::string removal; ///< The command that removes it.
+};
+BOOST_DESCRIBE_STRUCT(stray_key, (), (server, removal))
+
+struct key_list_overview {
+  std::string cluster;
+  bool closed = false;
+  std::vector<stray_key> stray_keys = {};
+};
+BOOST_DESCRIBE_STRUCT(key_list_overview, (), (cluster, closed, stray_keys))
+
 struct certificate_overview {
   std::string kind, name;
   std::optional<std::string> cluster;
@@ -109,11 +123,12 @@ struct overview {
   std::optional<bool> without_hosts; ///< The caller has asked to leave them out.
   std::optional<std::vector<listed_coordinator>> coordinators;
   std::optional<daily_backups_overview> daily_backups;
-  std::optional<std::vector<finding>> findings; ///< An earlier release sends none.
+  std::optional<std::vector<key_list_overview>> key_lists; ///< Only those that the nodes keep.
+  std::optional<std::vector<finding>> findings;            ///< An earlier release sends none.
 };
 BOOST_DESCRIBE_STRUCT(overview, (),
                       (trust_authority, trusted, unlisted_hosts, certificates, omits_certificates,
                        missing_verdicts, without_coordinator, unlisted_refused, without_hosts,
-                       coordinators, daily_backups, findings))
+                       coordinators, daily_backups, key_lists, findings))
 
 } // namespace custos::protocol

@@ -61,7 +61,7 @@ coordinator_access::open(const access_options& options, std::shared_ptr<rocksdb:
                          http::io_pool& pool, clock_source now) {
   std::unique_ptr<coordinator_access> out(new coordinator_access(pool, std::move(now)));
   CUSTOS_TRY(out->certified_, coordinator::administrators::open(store, options.certified));
-  CUSTOS_TRY(out->users_, coordinator::accounts::open(std::move(store)));
+  CUSTOS_TRY(out->users_, coordinator::accounts::open(std::move(store), options.seals));
   warn_of_unusable_passwords(*out->users_);
   out->sessions_ = std::make_shared<coordinator::session_table>(options.sessions);
   CUSTOS_CHECK(out->read_issuers(options.issuer_files));

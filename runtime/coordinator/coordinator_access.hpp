@@ -20,6 +20,7 @@ struct access_options {
       issuer_files; ///< one document each (actors/coordinator/people/token_issuers)
   coordinator::session_limits sessions;
   coordinator::administrators::roles_by_name certified; ///< by common name of their certificates
+  coordinator::factor_seals seals;
 };
 
 class coordinator_access {

@@ -66,6 +66,10 @@ result<coordinator_identities> load_coordinator_identities(const coordinator_opt
     CUSTOS_TRY(out.own, load_or_make("coordinator", options.addresses));
   }
   CUSTOS_TRY(out.signing, load_or_make("principal", {}));
+  const auto former = std::filesystem::path(options.data_dir) / former_signing_key_name;
+  if (std::error_code unreadable; std::filesystem::exists(former, unreadable)) {
+    CUSTOS_TRY(out.former_signing_key, vault.read(former));
+  }
   CUSTOS_TRY(const auto served,
              crypto::certificates_from_pem(as_bytes(out.own.certificate_chain_pem)));
   out.server_certificate = served.front();

@@ -45,6 +45,15 @@ constexpr std::chrono::seconds beyond_fan_out{15};
 /// Reads get this many threads beyond the cores, so that short ones need not wait for long ones.
 constexpr std::size_t spare_readers = 4;
 
+/// Seals the secrets once every coordinator that could take over can read them.
+void seal_second_factors(const coordinator::rooms& in) {
+  if (!std::ranges::all_of(in.group->status().coordinators,
+                           &coordinator::group_coordinator::reads_sealed_factors))
+    return;
+  if (const auto sealed = in.access.users->seal_factors(); !sealed)
+    log_warning("coordinator.factors_not_sealed", {{"detail", sealed.failure().message}});
+}
+
 } // namespace
 
 struct coordinator_process final : server_threads, coordinator_identities {
@@ -80,6 +89,7 @@ struct coordinator_process final : server_threads, coordinator_identities {
   clock_source now;
   std::shared_ptr<coordinator::inventory> known;
   std::unique_ptr<coordinator_access> access;
+  std::shared_ptr<coordinator::key_lists> key_lists;
   std::shared_ptr<coordinator::task_book> tasks;
   std::shared_ptr<coordinator::host_joining> joining;
   std::shared_ptr<coordinator::event_watch> events;
@@ -125,10 +135,16 @@ result<void> coordinator_process::open_state() {
     who.certified[name] = role::auditor;
   for (const auto& name : options.administrators)
     who.certified[name] = role::administrator;
+  std::vector<crypto::key> sealing{signing.private_key};
+  if (former_signing_key)
+    sealing.push_back(*former_signing_key);
+  who.seals = coordinator::factor_seals(sealing);
   who.sessions.idle_s = options.session_idle_s;
   who.sessions.life_s = options.session_life_s;
   CUSTOS_TRY(access, coordinator_access::open(who, store, pool, now));
   CUSTOS_TRY(auto task_store, open_store("tasks"));
+  CUSTOS_CHECK(coordinator::key_lists::move_restored(*store, *task_store));
+  CUSTOS_TRY(key_lists, coordinator::key_lists::open(task_store));
   // Beside the tasks, since neither is part of a backup.
   CUSTOS_TRY(joining, host_joining_of(task_store, own, towards_members, anchors));
   CUSTOS_TRY(ca_links,
@@ -176,6 +192,10 @@ result<std::string> coordinator_process::back_up(const crypto::key& recipient,
                                                  bool with_principal) const {
   backup::coordinator_content content;
   CUSTOS_TRY(content.entries, known->entries());
+  access->control().users->unseal(content.entries);
+  CUSTOS_TRY(const auto lists, key_lists->entries());
+  content.entries.insert(content.entries.end(), lists.begin(), lists.end());
+  std::ranges::sort(content.entries, {}, &rocksdb::kv_entry::key);
   if (with_principal) {
     content.principal_pem = principal->certificate_pem;
     content.principal_key = principal->signer.key.pkcs8_der();
@@ -220,6 +240,7 @@ coordinator::coordinator_ports coordinator_process::ports() {
   p.events = events;
   p.anchors = anchors;
   p.access = access->control();
+  p.access.keys = key_lists;
   p.principals = [known = p.access.certified] { return known->principals(); };
   p.own = principal;
   p.server_certificate = server_certificate;
@@ -250,6 +271,7 @@ coordinator::coordinator_dependencies coordinator_process::dependencies() {
   given.watching = {hook != nullptr, [this] { return scraped.exchange(false); }};
   given.each_round = [this](const coordinator::rooms& in) {
     dated.replace(in);
+    seal_second_factors(in);
     clients->outbound().forget_removed();
   };
   given.announce = [this] { announce_coordinators(); };
@@ -347,7 +369,8 @@ result<void> coordinator_process::listen() {
                                 const crypto::certificate& peer) -> result<void> {
     if (gateway::proved_name(peer, anchors, now()) != peer.common_name())
       return {};
-    return people->check_not_ended(peer);
+    CUSTOS_CHECK(people->check_not_ended(peer));
+    return key_lists->admit(peer, now());
   };
   CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, ready, check_client));
   CUSTOS_TRY(hook, webhook::start(pool, options.webhook, events->hub(), now));

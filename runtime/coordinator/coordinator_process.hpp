@@ -57,7 +57,10 @@ struct coordinator_identities {
   crypto::certificate client_certificate; ///< the first of `towards_members`
   std::shared_ptr<const coordinator::own_principal> principal;
   std::vector<crypto::certificate> anchors;
+  /// The key of `signing` before the last rekey. Second factors may still be sealed with it.
+  std::optional<crypto::key> former_signing_key;
 };
+inline constexpr const char* former_signing_key_name = "former-principal.key";
 
 /// Opens the vault that protects the coordinator's keys. It may wait for the TPM or a pipe.
 result<cluster::key_vault> open_key_vault(const coordinator_options& options);

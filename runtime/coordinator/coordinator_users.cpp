@@ -65,7 +65,8 @@ result<void> offline_user_commands::change(const std::string& data_dir) const {
               << as_text(factor->secret->reveal_secret()) << "\n";
   audit_record about{"local", "", adds ? "user.add" : "user.set_password", name_, "", ""};
   if (adds)
-    audit::append_change(about.detail, "roles", nullptr, boost::json::value_from(roles_));
+    about.detail =
+        audit::record_details().add("roles", nullptr, boost::json::value_from(roles_)).text();
   log.append(about.ended(done), now);
   CUSTOS_CHECK(log.sync());
   return done;

@@ -268,13 +268,22 @@ later<void> node_cluster::carry_out_left_commands() {
     if (!left || left->empty())
       co_return;
     const auto& command = left->front();
-    const auto applied = co_await call<config_applied>(command);
+    // A node that has just joined does not know the cluster's version yet.
+    const await_configuration everything{.linearizable = true};
+    const auto current = co_await call<config_status>(everything);
+    result<config_applied> applied = config_applied();
+    if (current)
+      applied = co_await call<config_applied>(command);
+    else
+      applied = current.failure();
     if (!applied) {
       if (may_succeed_later(applied.failure()))
         continue;
       if (applied.failure().check == cluster::out_of_service_check)
         co_return; // it stays for the next start
-      log_error("cluster.left_command", {{"detail", applied.failure().message}});
+      // Until all nodes are upgraded, there is no list that a key would have to be on.
+      if (!is_of_key_list(command.kind) || applied.failure().code != errc::unsupported)
+        log_error("cluster.left_command", {{"detail", applied.failure().message}});
     }
     if (auto forgotten = cluster::forget_left_command(*deps_.store, command.operation_id);
         !forgotten) {

@@ -1,7 +1,5 @@
 // Connects the gateway actor to the node's other parts, and starts and stops it.
 
-#include "actors/gateway/serving/call_record.hpp"
-#include "messages/protocol/client_certificate.hpp"
 #include "runtime/node/node_parts.hpp"
 #include "runtime/program/health_check.hpp"
 #include "runtime/program/log.hpp"
@@ -65,11 +63,7 @@ gateway::listener_plan node_process::listeners_at(const host_port& where) {
     return http::server::listen(pool, std::move(o), std::move(handle));
   };
   out.start_operations = [this](const http::tls_identity& identity) {
-    const auto check_client = [this](const crypto::certificate& peer) -> result<void> {
-      if (gateway::proved_name(peer, {store->keys()->ca_certificate}, now()) != peer.common_name())
-        return {};
-      return protocol::check_not_withdrawn(peer, *config->load());
-    };
+    const auto check_client = [this](const auto& peer) { return api->check_scraper(peer); };
     return start_ops_server(
         pool, options.common, identity, measured, [this] { return current_readiness(); },
         check_client);

@@ -4,11 +4,12 @@
 #include "actors/kmip/group_actor.hpp"
 #include "adapters/tls/stream.hpp"
 #include "cluster/config/common_version.hpp"
+#include "cluster/config/key_list_writes.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/causes.hpp"
 #include "messages/configuration/config_codec.hpp"
-#include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/key_list.hpp"
 #include "runtime/node/node_parts.hpp"
 
 #include <chrono>
@@ -101,7 +102,8 @@ public:
   result<void> revoke_join_token(const std::string& id) override {
     return cluster::revoke_join_token(*node_.store, id);
   }
-  async<std::string> issue_certificate(std::string csr_pem, std::string name) override {
+  async<std::string> issue_certificate(std::string csr_pem, std::string name,
+                                       std::string by) override {
     const auto issue = [&] {
       return cluster::issue_client_certificate(*node_.store->keys(),
                                                {name, csr_pem, generation_of(name)});
@@ -111,6 +113,7 @@ public:
       CUSTOS_CO_CHECK(co_await begin_generations(name));
       CUSTOS_CO_TRY(issued, issue());
     }
+    CUSTOS_CO_CHECK(co_await accept_key(issued.certificate_pem, std::move(by)));
     co_return std::move(issued.certificate_pem);
   }
   result<crypto::certificate> undated_copy(const crypto::certificate& issued) override {
@@ -118,6 +121,25 @@ public:
   }
 
 private:
+  /// Puts the key of a new certificate on the list. An open list needs no majority, because it
+  /// collects the key at its first use.
+  async<> accept_key(std::string pem, std::string by) {
+    CUSTOS_CO_TRY(const auto certificate, crypto::certificate_from_pem(as_bytes(pem)));
+    const auto current = node_.config->load();
+    auto key = protocol::entry_for_new(certificate, by, node_.now());
+    if (protocol::is_withdrawn(key, *current))
+      co_return field_error(errc::invalid_argument, "csr",
+                            "this key of " + key.owner + " was withdrawn. Make a new key");
+    if (current->version.number < protocol::cluster_version_key_lists)
+      co_return result<void>();
+    if (const auto* const known = protocol::listed_key(certificate, *current))
+      key.server = known->server;
+    const auto stored =
+        co_await node_.cluster->call<config_applied>(cluster::accept_key_command(key));
+    if (!stored && protocol::key_policy_of(*current).closed)
+      co_return stored.failure();
+    co_return result<void>();
+  }
   [[nodiscard]] bool is_new_name(const std::string& name) const {
     const auto current = node_.config->load();
     return current->version.number >= cluster::cluster_version_withdrawals &&

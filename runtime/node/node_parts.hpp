@@ -89,7 +89,7 @@ struct node_process final : server_threads {
   gateway::node_ports ports();
   class own_keys;
   std::unique_ptr<gateway::key_holder> make_key_holder();
-  async<std::string> make_backup(crypto::key recipient, bool with_register);
+  async<std::string> make_backup(crypto::key recipient, gateway::backup_parts parts);
   async<> count_backup(bool is_stored);
 
   // ---- for the Key Provider Service

@@ -3,7 +3,9 @@
 #include "adapters/async/scope.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_preview.hpp"
+#include "cluster/config/key_list_writes.hpp"
 #include "cluster/earlier/dated_certificates.hpp"
+#include "cluster/store/bootstrap.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/document.hpp"
 #include "runtime/node/node_parts.hpp"
@@ -89,20 +91,22 @@ void node_process::keep_token_keys_fresh() {
 
 /// Of one state that nobody changes any more, on a thread of its own: a large configuration takes
 /// seconds.
-async<std::string> node_process::make_backup(crypto::key recipient, bool with_register) {
+async<std::string> node_process::make_backup(crypto::key recipient, gateway::backup_parts parts) {
   const auto place = backups.try_enter();
   if (!place)
     co_return overloaded("another backup is being made", 5);
   CUSTOS_CO_TRY(const auto held, co_await cluster->call<held_config_state>(
                                      get_config_state(), gateway::service_budget));
   std::string entries;
-  if (with_register) {
+  if (parts.key_register) {
     CUSTOS_CO_TRY(entries, co_await lines_of_register(key_register->ports()));
   }
   co_await resume_on(slow_work);
   CUSTOS_CO_TRY(const auto passed_on, cluster::keys_to_pass_on(*store));
+  CUSTOS_CO_TRY(const auto state, parts.key_list ? result<cluster::config_state>(*held.state)
+                                                 : cluster::without_key_list(*held.state));
   auto file =
-      backup::back_up_cluster(passed_on, *store->seals(), *held.state, {recipient}, now(), entries);
+      backup::back_up_cluster(passed_on, *store->seals(), state, {recipient}, now(), entries);
   if (file)
     in_backup->made(*held.state->snapshot());
   co_return file;
@@ -134,6 +138,14 @@ gateway::node_ports node_process::ports() {
   p.begin_rekey = std::bind_front(&node_cluster::begin_rekey, cluster.get());
   p.finish_rekey = std::bind_front(&node_cluster::finish_rekey, cluster.get());
   p.take_written = std::bind_front(&cluster::recent_writes::take, cluster->written());
+  p.key_list_document = [](const auto& object) {
+    return std::visit([](const auto& one) { return cluster::write_object(one); }, object);
+  };
+  // The node logs a failure when it reads the commands to carry them out.
+  if (const auto left = cluster::left_commands(*store))
+    for (const auto& command : *left)
+      if (command.kind == object_kind::accepted_key)
+        p.left_keys.insert(command.name);
   p.preview = cluster::with_changes;
   p.audit = [this](audit_record record) { write_audit(std::move(record), nullptr); };
   p.open_changes = open_changes;

@@ -449,6 +449,14 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
   custos admin list
 # custos admin remove
   custos admin remove ann
+  custos admin remove ann --key-id 3f9c01d27ab4
+# custos admin close-list
+  custos admin close-list
+# custos admin policy
+  custos admin policy --lapse-days 90
+  custos admin policy --second-factor on
+# custos admin unlock
+  custos admin unlock 123456
 # custos audit
   custos audit tail --all-nodes --follow
   custos audit verify --node https://n1.example.org

@@ -1,5 +1,7 @@
 """One node and a coordinator, which tests call as different people."""
 
+import base64
+import hmac
 import http.client
 import json
 import pathlib
@@ -44,11 +46,17 @@ class SmallSite(unittest.TestCase):
         return json.loads(self.stack.custos("report", "--format", "json", check=False).stdout)
 
 
+def code_of(secret, step):
+    """Returns the code that an app shows for a secret in base32, in this step of 30 seconds."""
+    mac = hmac.digest(base64.b32decode(secret), step.to_bytes(8, "big"), "sha1")
+    return f"{(int.from_bytes(mac[mac[-1] & 15:][:4], 'big') & 0x7FFFFFFF) % 10**6:06}"
+
+
 def send(connection, line, body=None, headers=None):
     connection.request(*line.split(), None if body is None else json.dumps(body),
                        {"Content-Type": "application/json", **(headers or {})})
     answer = connection.getresponse()
-    return answer.status, answer.read().decode()
+    return answer.status, answer.read().decode(errors="replace")
 
 
 def main(**more):

@@ -89,6 +89,15 @@ constexpr action_phrase action_phrases[] = {
     {"Administrators.create", "gave", "give", "{} access"},
     {"Administrators.delete", "ended", "end", "the access of {}"},
     {"Administrators.logIn", "fetched", "fetch", "the certificate of {}"},
+    {"Administrators.removeKey", "removed", "remove", "a key of {}"},
+    {"Administrators.setPolicy", "changed", "change", "the rules for accepted keys"},
+    {"Administrators.unlock", "unlocked", "unlock", "a key with a second factor"},
+    {"Coordinators.withdrawLost", "withdrew", "withdraw", "the keys of lost servers"},
+    {"cluster.forget_key", "removed", "remove", "key {} from the register"},
+    {"cluster.move_keys", "moved", "move", "the registered keys of {}"},
+    {"cluster.rekey", "began", "begin", "rekey {}"},
+    {"cluster.finish_rekey", "finished", "finish", "the rekey"},
+    {"cluster.collect_key", "listed", "list", "a key of {} that was in use"},
     {"Coordinators.join", "added", "add", "coordinator {}"},
     {"Coordinators.delete", "removed", "remove", "coordinator {}"},
     {"Coordinators.moveLog", "moved", "move", "the coordinators' log to {}"},
@@ -335,6 +344,8 @@ std::string spoken_object(std::string_view object) {
        {"key-revocations", "revocation of key"},
        {"host-boots", "accepted boots of host"}}};
   const auto slash = object.find('/');
+  if (object == "key-policy/policy")
+    return "the rules for accepted keys";
   if (object == "settings/settings")
     return "settings";
   for (const auto& [kind, word] : kinds)

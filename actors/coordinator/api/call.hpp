@@ -65,10 +65,17 @@ struct call : gateway::routed_request {
     const auto found = path.find(name);
     return found == path.end() ? std::string() : found->second;
   }
+  /// Begins the details of the call's record again, with this text for people.
+  void describe(std::string note) {
+    details = {std::move(note)};
+    about.detail = details.text();
+  }
+  /// Forgets the values that were noted, for a call that writes several records.
+  void forget_changes() { describe(details.note); }
   /// Adds values to the call's record. If they are added before the change is stored, they also
   /// outlast a crash.
   void note_changes(std::vector<audit::member_change> members) {
-    audit::append_changes(about.detail, std::move(members));
+    about.detail = details.add(std::move(members)).text();
     intends({about});
   }
   void note_change(std::string member, boost::json::value from, boost::json::value to) {
@@ -83,6 +90,11 @@ struct call : gateway::routed_request {
       return {};
     return boost::json::object{{"warnings", boost::json::array(warnings.begin(), warnings.end())}};
   }
+  /// Returns whether the caller has asked with ?force=true.
+  [[nodiscard]] bool is_forced() const {
+    const auto found = request.query.find("force");
+    return found != request.query.end() && found->second == "true";
+  }
   /// Whether this is a task that a restart cut short: what it finds done, it has done itself.
   [[nodiscard]] bool runs_again() const { return run && run->again(); }
   /// The end of a task that has the same to say to many members: their first refusal, if any.
@@ -92,6 +104,8 @@ struct call : gateway::routed_request {
       return *std::move(failed);
     return reply();
   }
+
+  audit::record_details details; ///< The structure from which `about.detail` is written.
 };
 
 } // namespace custos::coordinator

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/gateway/serving/backup_route.hpp"
+#include "messages/protocol/key_list.hpp"
 
 #include <boost/json.hpp>
 
@@ -27,15 +28,17 @@ async<std::string> download_node_backup(cluster_nodes node, std::string path,
 }
 
 async<reply> relay_cluster_backup(call& c, const gateway::backup_recipient& recipient) {
-  c.about.detail = "for " + recipient.thumbprint;
+  c.describe("for " + recipient.thumbprint);
   // A caller with this privilege can already become an administrator of the nodes.
   CUSTOS_CO_CHECK(require_privilege(c, privilege::manage_users,
                                     "the backup contains the cluster's CA and primary keys"));
   boost::json::object body;
   body["recipient"] = recipient.key.public_pem();
-  // Earlier releases refuse a backup with the register, so the caller has to ask for it.
-  const auto path = std::string("/cluster/v1/backup") +
-                    (c.request.query.contains("with-register") ? "?with-register=1" : "");
+  // Earlier releases refuse a backup with these parts, so the caller has to ask for them.
+  std::string path = "/cluster/v1/backup";
+  for (const char* const part : {"with-register", protocol::with_key_list_parameter})
+    if (c.request.query.contains(part))
+      path.append(path.ends_with("=1") ? "&" : "?").append(part).append("=1");
   auto failure = make_error(errc::unavailable, "the cluster has no node");
   for (const auto& node : c.nodes.each()) {
     auto file = co_await download_node_backup(node, path, boost::json::serialize(body));

@@ -81,6 +81,8 @@ result<void> check_node_entry(const rooms& in, const call& c, const member& node
   CUSTOS_CHECK(require_host_management(c, "the call changes the nodes of a trust authority"));
   if (has_cluster_certificate(in, node))
     return {};
+  if (c.is_locked) // Such a server could claim that the caller's key is unlocked.
+    return protocol::needs_code();
   for (const auto needed : privileges_of_a_node)
     CUSTOS_CHECK(require_privilege(c, needed,
                                    "the certificate of " + node.id +

@@ -7,6 +7,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/key_owner.hpp"
 #include "messages/protocol/host_join.hpp"
@@ -115,7 +116,59 @@ later<bool> admit_and_record(const rooms& in, cluster_nodes nodes, member host,
   co_return admitted.ok();
 }
 
+/// Returns the listening hosts that have neither a binding nor a TPM with which they left.
+async<std::set<std::string>> hosts_without_known_tpm(const rooms& in, const cluster_nodes& nodes,
+                                                     const std::vector<member>& hosts) {
+  std::set<std::string> out;
+  for (const auto& host : hosts) {
+    CUSTOS_CO_TRY(const auto left_with, in.known->last_tpm(host));
+    if (left_with.empty() && host.url != protocol::outbound_url)
+      out.insert(host.id);
+  }
+  if (out.size() > admissions_at_once_max) {
+    list_order order{{}, "hosts"};
+    order.each = [&out](const kept_object& one) {
+      out.erase(one.name);
+      return true;
+    };
+    CUSTOS_CO_CHECK(co_await nodes.list(std::move(order)));
+    co_return out;
+  }
+  for (const auto& name : std::set(out)) {
+    CUSTOS_CO_TRY(const auto binding, co_await nodes.read_if_there("hosts", name));
+    if (!binding.empty())
+      out.erase(name);
+  }
+  co_return out;
+}
+
 } // namespace
+
+async<> approve_unknown_tpms(const rooms& in, task_ptr run, const std::vector<member>& hosts) {
+  constexpr std::size_t named_hosts_max = 5;
+  for (const auto& cluster : in.authorities.ids()) {
+    auto nodes = in.authorities.nodes_of(cluster);
+    if (!nodes)
+      continue;
+    const auto settings = co_await nodes->read("settings", "settings");
+    if (!settings || has_open_enrolment(*settings))
+      continue;
+    CUSTOS_CO_TRY(const auto unknown, co_await hosts_without_known_tpm(in, *nodes, hosts));
+    if (unknown.empty())
+      continue;
+    std::vector<std::string> names(unknown.begin(), unknown.end());
+    if (names.size() > named_hosts_max) {
+      names.resize(named_hosts_max);
+      names.push_back("and " + std::to_string(unknown.size() - named_hosts_max) + " more");
+    }
+    nodes->work_for(run);
+    const auto warning = "The site knows no TPM of " + text::joined(names) +
+                         ", so it admits whichever TPM answers at the address. To approve a "
+                         "certain one, first run `custos host bind`.";
+    CUSTOS_CO_CHECK(co_await require_consent(*nodes, warning));
+  }
+  co_return result<void>();
+}
 
 bool has_open_enrolment(const bj::object& settings) {
   return cluster::decode_object<attestation_settings>(settings).open_enrolment;

@@ -35,6 +35,10 @@ enum class admission_by : std::uint8_t {
 async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, member host,
                        admission_by reason);
 
+/// Asks for consent if adding these hosts would admit a TPM that the site has never seen. Fails if
+/// the task lacks a consent that it needs.
+async<> approve_unknown_tpms(const rooms& in, task_ptr run, const std::vector<member>& hosts);
+
 /// Admits the hosts at every cluster without open enrolment. Each failure is written to the audit
 /// log. It does not fail the caller's operation, because `custos host admit` can repeat it.
 later<void> admit_new_members(const rooms& in, std::vector<member> hosts, admission_by reason);

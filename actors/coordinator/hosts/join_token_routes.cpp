@@ -135,14 +135,21 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
   c.about.object = asked.name;
   CUSTOS_CO_TRY(const auto nodes, asked_nodes(in, c));
   CUSTOS_CO_TRY(const auto known, co_await nodes.read_if_there("principals", asked.name));
-  if (!known.empty())
-    co_return field_error(errc::already_exists, "/name",
-                          asked.name +
-                              " has access already. Choose another name. For a new role or a lost "
-                              "login, run `custos admin remove " +
-                              text::shell_operand(asked.name) + "` first");
+  bool needs_key = false;
+  if (!known.empty()) {
+    CUSTOS_CO_TRY(const auto person, person_with_role(asked.name, asked.limits.role));
+    CUSTOS_CO_TRY(needs_key, co_await needs_new_key(in, nodes, person));
+  }
+  if (!known.empty() && !needs_key)
+    co_return field_error(
+        errc::already_exists, "/name",
+        asked.name +
+            " has access already. Choose another name. For a new role, first run "
+            "`custos admin remove " +
+            text::shell_operand(asked.name) +
+            "`. For a lost login, add --key-id and an id from `custos admin list --keys`");
   CUSTOS_CO_TRY(const bool is_free, co_await prepare_reuse(in, nodes, asked.name));
-  if (!is_free)
+  if (!is_free && !needs_key)
     co_return name_was_used(asked.name);
   const auto now = in.now();
   c.note_change("role", nullptr, bj::string(asked.limits.role));
@@ -181,7 +188,8 @@ async<bj::object> issue_for_token(const rooms& in, call& c, const host_tokens::r
   if (token.creator.empty() && in.access.certified->given().contains(token.administrator))
     co_return name_was_used(token.administrator);
   CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(token.cluster));
-  CUSTOS_CO_TRY(const auto person, person_with_role(token.administrator, token.limits.role, csr));
+  CUSTOS_CO_TRY(auto person, person_with_role(token.administrator, token.limits.role, csr));
+  person.by = token.creator;
   co_return co_await issue_login(in, c, nodes, person);
 }
 

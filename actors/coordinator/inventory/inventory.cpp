@@ -176,6 +176,7 @@ result<void> inventory::load_one(state& into, const rocksdb::kv_entry& entry) {
     const auto whole = json::parsed_object(as_text(entry.value)).value_or(bj::object());
     const auto servers = json::texts_of(whole, "secret_on");
     into.recovery = {json::text_of(whole, "recovery_key"), {servers.begin(), servers.end()}};
+    into.recovery.requires_code = json::is_true(whole, "requires_code");
     for (const auto& item : json::array_of(whole, "nights")) {
       const auto night = protocol::decode<protocol::backup_night>(json::object_in(item));
       into.recovery.nights[night.server] = night;
@@ -516,6 +517,7 @@ result<void> inventory::save_self(const std::string& id, recovery_setting recove
     nights.push_back(protocol::encode(night));
   const bj::object self{
       {"id", kept_id},
+      {"requires_code", recovery.requires_code},
       {"nights", std::move(nights)},
       {"recovery_key", recovery.public_key},
       {"secret_on", bj::array(recovery.secret_on.begin(), recovery.secret_on.end())}};

@@ -77,6 +77,9 @@ struct recovery_setting {
   std::string public_key;          ///< PEM. It is empty while daily backups are off.
   std::set<std::string> secret_on; ///< The servers that have a backup's passphrase on their disk.
   std::map<std::string, protocol::backup_night> nights = {}; ///< The last one of each server.
+  /// Backups and changes of access need a second factor. The nodes have this setting too, but
+  /// removing them from the inventory must not end it.
+  bool requires_code = false;
   friend bool operator==(const recovery_setting&, const recovery_setting&) = default;
 };
 

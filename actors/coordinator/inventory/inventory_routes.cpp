@@ -61,10 +61,9 @@ result<member> member_of_call(const rooms& in, const call& c) {
 /// Each member gets an audit record of its own, because thousands do not fit into one. The last
 /// member's record is that of the call.
 void record_added(const rooms& in, call& c, const std::vector<member>& added) {
-  const auto task = c.about.detail;
   for (const auto& m : added) {
     c.about.object = m.cluster + "/" + m.id;
-    c.about.detail = task;
+    c.forget_changes();
     c.note_changes(member_difference(nullptr, &m));
     if (&m != &added.back())
       in.audit(c.about.ended(result<void>()));
@@ -72,9 +71,11 @@ void record_added(const rooms& in, call& c, const std::vector<member>& added) {
 }
 
 async<reply> add_members(const rooms& in, call& c, const added_members& added) {
-  if (in.known->cluster(c.at("cluster"), cluster_type::trusted))
+  if (in.known->cluster(c.at("cluster"), cluster_type::trusted)) {
     for (const auto& host : added.members)
       CUSTOS_CO_CHECK(check_new_host_name(host.id, "/id"));
+    CUSTOS_CO_CHECK(co_await approve_unknown_tpms(in, c.run, added.members));
+  }
   CUSTOS_CO_CHECK(in.known->add_members(added.members, c.runs_again()));
   record_added(in, c, added.members);
   // A host added gets the desired state; that it is away now does not undo that it is a member.

@@ -82,6 +82,19 @@ result<void> check_has_no_login(const access_control& known, const std::string& 
                          " --role ROLE`");
 }
 
+/// Returns a warning for each usable token of a user, because the former password may have made it.
+std::vector<std::string> warnings_of_tokens(const rooms& in, const std::string& user) {
+  std::vector<std::string> out;
+  if (in.joining)
+    for (const auto& [id, token] : in.joining->tokens->list(in.now()))
+      if (token.creator == user && token.used_by.size() < token.uses)
+        out.push_back("a token that " + user +
+                      " has made still works. If the password was stolen, run `custos join-token "
+                      "revoke " +
+                      id + "`");
+  return out;
+}
+
 bj::array privilege_names(privilege_set may) {
   bj::array list;
   for (const auto one : may.list())
@@ -158,7 +171,7 @@ void add_user_operations(operations& to, const rooms& in) {
         const auto done = in.access.users->set_password(c.at("user"), std::move(record), in.now());
         in.access.sessions->close_all(c.at("user"));
         CUSTOS_CO_CHECK(done);
-        co_return reply();
+        co_return c.reports(warnings_of_tokens(in, c.at("user")));
       });
   to.act({"PUT", users_path + "/{user}/roles", "user.set_roles", p::manage_users,
           "Sets what roles a user has; ends their sessions"},

@@ -26,10 +26,14 @@ std::string account_document(const local_user& u) {
                  {"changed", u.changed}};
   if (u.has_login)
     out["has_login"] = true;
-  if (u.factor)
-    out["second_factor"] = bj::object{{"secret", as_text(u.factor->secret->reveal_secret())},
+  if (u.factor) {
+    const bool is_plain = u.factor->sealed.empty();
+    out["second_factor"] = bj::object{{is_plain ? "secret" : "sealed_secret",
+                                       is_plain ? as_text(u.factor->secret->reveal_secret())
+                                                : std::string_view(u.factor->sealed)},
                                       {"used_step", u.factor->used_step},
                                       {"wrong_codes", u.factor->wrong_codes}};
+  }
   return bj::serialize(out);
 }
 
@@ -40,16 +44,33 @@ std::string account_document(privilege_set may) {
   return bj::serialize(bj::object{{"privileges", std::move(names)}});
 }
 
-result<second_factor> read_stored_factor(json::object o) {
-  CUSTOS_TRY(auto secret, o.secret_string("secret", factor_secret_chars));
-  CUSTOS_TRY(auto out, second_factor_of(std::move(secret)));
+result<second_factor> read_factor_secret(json::object& o, const std::string& user,
+                                         const factor_seals& seals) {
+  if (o.has("secret")) {
+    CUSTOS_TRY(auto secret, o.secret_string("secret", factor_secret_chars));
+    return second_factor_of(std::move(secret));
+  }
+  CUSTOS_TRY(auto sealed, o.string("sealed_secret", 4 * factor_secret_chars));
+  auto secret = seals.open(user, sealed);
+  const bool is_open = secret.ok();
+  // One lost secret must not keep everybody else from logging in.
+  CUSTOS_TRY(auto out, is_open ? second_factor_of(*std::move(secret))
+                               : result<second_factor>(new_second_factor()));
+  out.sealed = std::move(sealed);
+  out.is_unreadable = !is_open;
+  return out;
+}
+
+result<second_factor> read_stored_factor(json::object o, const std::string& user,
+                                         const factor_seals& seals) {
+  CUSTOS_TRY(auto out, read_factor_secret(o, user, seals));
   CUSTOS_TRY(out.used_step, o.integer("used_step", 0, INT64_MAX));
   CUSTOS_TRY(out.wrong_codes, o.integer("wrong_codes", 0, wrong_codes_max));
   CUSTOS_CHECK(o.finish());
   return out;
 }
 
-result<local_user> read_user(std::string name, std::string_view text) {
+result<local_user> read_user(std::string name, std::string_view text, const factor_seals& seals) {
   CUSTOS_TRY(auto o, json::parse_secret_object(text, account_bytes_max));
   local_user out;
   out.name = std::move(name);
@@ -62,7 +83,7 @@ result<local_user> read_user(std::string name, std::string_view text) {
   out.has_login = has_login.value_or(false);
   if (o.has("second_factor")) {
     CUSTOS_TRY(auto factor, o.child("second_factor"));
-    CUSTOS_TRY(out.factor, read_stored_factor(std::move(factor)));
+    CUSTOS_TRY(out.factor, read_stored_factor(std::move(factor), out.name, seals));
   }
   CUSTOS_CHECK(o.finish());
   return out;
@@ -109,8 +130,9 @@ bool is_account_key(std::string_view key) {
          is_administrator_key(key);
 }
 
-result<std::shared_ptr<accounts>> accounts::open(std::shared_ptr<rocksdb::kv_store> store) {
-  std::shared_ptr<accounts> out(new accounts(std::move(store)));
+result<std::shared_ptr<accounts>> accounts::open(std::shared_ptr<rocksdb::kv_store> store,
+                                                 factor_seals seals) {
+  std::shared_ptr<accounts> out(new accounts(std::move(store), std::move(seals)));
   CUSTOS_CHECK(out->load());
   return out;
 }
@@ -122,7 +144,7 @@ result<void> accounts::load() {
   state loaded;
   CUSTOS_TRY(const auto users, store_->scan(user_prefix));
   for (const auto& entry : users) {
-    auto one = read_user(entry.key.substr(user_prefix.size()), as_text(entry.value));
+    auto one = read_user(entry.key.substr(user_prefix.size()), as_text(entry.value), seals_);
     if (!one)
       return in(entry, one.failure());
     loaded.users[one->name] = *one;
@@ -140,7 +162,10 @@ result<void> accounts::load() {
   return {};
 }
 
-result<void> accounts::save(const local_user& user) {
+result<void> accounts::save(local_user& user) {
+  if (auto& factor = user.factor; factor && may_seal_ && !factor->is_unreadable) {
+    CUSTOS_TRY(factor->sealed, seals_.seal(user.name, factor->secret->reveal_secret()));
+  }
   rocksdb::write_batch batch;
   batch.put(user_prefix + user.name, account_document(user));
   return store_->write(batch);
@@ -222,6 +247,37 @@ result<bool> accounts::use_code(std::string_view name, std::string_view code, st
     return {};
   }));
   return is_right;
+}
+
+result<void> accounts::seal_factors() {
+  if (may_seal_ || !seals_.can_seal())
+    return {};
+  may_seal_ = true;
+  for (const auto& one : users()) {
+    if (!one.factor || one.factor->is_unreadable)
+      continue;
+    auto sealed = seals_.seal(one.name, one.factor->secret->reveal_secret());
+    if (sealed && *sealed == one.factor->sealed)
+      continue;
+    if (auto saved = update(one.name, [](local_user&) { return result<void>(); }); !saved) {
+      may_seal_ = false; // The next call tries again.
+      return saved;
+    }
+  }
+  return {};
+}
+
+void accounts::unseal(std::vector<rocksdb::kv_entry>& entries) const {
+  for (auto& entry : entries) {
+    if (!entry.key.starts_with(user_prefix))
+      continue;
+    auto one = read_user(entry.key.substr(user_prefix.size()), as_text(entry.value), seals_);
+    if (!one || !one->factor || one->factor->is_unreadable)
+      continue;
+    one->factor->sealed.clear();
+    const auto document = account_document(*one);
+    entry.value.assign(document.begin(), document.end());
+  }
 }
 
 result<void> accounts::require_second_factor(bool is_required) {

@@ -5,6 +5,7 @@
 // Only the coordinator actor makes changes, which are seen once they are on the disk. Any thread
 // may read, from a snapshot.
 
+#include "actors/coordinator/people/factor_seals.hpp"
 #include "actors/coordinator/people/passwords.hpp"
 #include "actors/coordinator/people/privileges.hpp"
 #include "actors/coordinator/people/second_factor.hpp"
@@ -48,7 +49,8 @@ bool is_account_key(std::string_view key);
 class accounts {
 public:
   /// errc::corrupted if a document does not read.
-  static result<std::shared_ptr<accounts>> open(std::shared_ptr<rocksdb::kv_store> store);
+  static result<std::shared_ptr<accounts>> open(std::shared_ptr<rocksdb::kv_store> store,
+                                                factor_seals seals = {});
 
   /// errc::already_exists; errc::invalid_argument with the field: a name or role that is none.
   result<void> add(local_user user);
@@ -66,6 +68,11 @@ public:
                                  std::int64_t now);
   /// Returns whether the code is right for the user. Fails if the attempt cannot be stored.
   result<bool> use_code(std::string_view name, std::string_view code, std::int64_t now);
+  /// Seals every secret with the current key, now and from now on. Call it once all coordinators
+  /// can read sealed secrets. Fails if the store does.
+  result<void> seal_factors();
+  /// Replaces the users among entries of the store with their unsealed form, for a backup.
+  void unseal(std::vector<rocksdb::kv_entry>& entries) const;
   /// Sets whether users without a second factor are refused. Fails if the store does.
   result<void> require_second_factor(bool is_required);
   [[nodiscard]] bool requires_second_factor() const {
@@ -87,15 +94,19 @@ private:
     bool requires_second_factor = false;
   };
 
-  explicit accounts(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
+  accounts(std::shared_ptr<rocksdb::kv_store> store, factor_seals seals)
+      : store_(std::move(store)), seals_(std::move(seals)) {}
   result<void> load();
-  result<void> save(const local_user& user);
+  /// Stores the user, and sets the sealed form of its second factor.
+  result<void> save(local_user& user);
   /// Applies `edit` to a copy of the user, and stores that unless `edit` fails.
   result<void> update(std::string_view name, const std::function<result<void>(local_user&)>& edit);
   /// Called by changes.
   [[nodiscard]] result<void> check_roles(const std::vector<std::string>& roles) const;
 
   std::shared_ptr<rocksdb::kv_store> store_;
+  factor_seals seals_;
+  bool may_seal_ = false;
   snapshot_cell<state> state_;
 };
 

@@ -6,7 +6,10 @@
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/people/account_routes.hpp"
 #include "actors/coordinator/people/credentials.hpp"
+#include "actors/coordinator/people/key_list_calls.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
+#include "actors/gateway/serving/call_record.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/clock.hpp"
@@ -100,6 +103,35 @@ bj::object shown_administrator(const rooms& in, const std::string& name,
   return out;
 }
 
+bj::object shown_key(const accepted_key& key, const key_policy& policy, std::int64_t now) {
+  bj::object out{{"id", key.key_id},
+                 {"since", timestamp(key.since)},
+                 {"has_lapsed", protocol::has_lapsed(key, policy, now)}};
+  if (!key.by.empty())
+    out["by"] = key.by;
+  if (key.used != 0)
+    out["last_used"] = timestamp(key.used);
+  if (!key.server.empty())
+    out["server"] = key.server;
+  return out;
+}
+
+/// Adds the keys to each person. `is_current` is false if the coordinator's copy may be behind.
+void add_keys_of_people(const rooms& in, const std::string& cluster, bool is_current,
+                        bj::array& people) {
+  const auto list = in.access.keys->list_of(cluster);
+  if (!list || !list->is_kept)
+    return;
+  std::map<std::string, bj::array> by_owner;
+  for (const auto& key : current_keys(in, cluster))
+    by_owner[key.owner].push_back(shown_key(key, list->policy, in.now()));
+  for (auto& one : people) {
+    auto& person = one.get_object();
+    person["keys"] = by_owner[json::text_of(person, "name")];
+    person["has_all_keys"] = list->policy.closed && is_current;
+  }
+}
+
 async<reply> list_administrators(const rooms& in, call& c) {
   const auto nodes = asked_nodes(in, c);
   auto at_nodes = result<role_names>(make_error(errc::unavailable, ""));
@@ -119,6 +151,15 @@ async<reply> list_administrators(const rooms& in, call& c) {
   bj::array list;
   for (const auto& [name, may] : all)
     list.push_back(shown_administrator(in, name, may));
+  if (nodes) {
+    const auto cluster = nodes->all().front().cluster;
+    bool is_current = false;
+    if (at_nodes) {
+      const auto read = co_await exchange_key_list(in, cluster);
+      is_current = read.ok();
+    }
+    add_keys_of_people(in, cluster, is_current, list);
+  }
   co_return list;
 }
 
@@ -173,6 +214,14 @@ bool has_token(const rooms& in, const std::function<bool(const host_token&)>& ma
                                            [&](const auto& one) { return matches(one.second); });
 }
 
+/// Returns whether the key is the caller's, or that of a coordinator of the group.
+bool is_key_in_use_here(const rooms& in, const call& c, const accepted_key& key) {
+  return (c.request.peer && key.owner == c.principal &&
+          key.key_id == protocol::key_id_of(c.request.peer)) ||
+         (in.group != nullptr && std::ranges::count(in.group->status().coordinators, key.key_id,
+                                                    &group_coordinator::key_id) != 0);
+}
+
 async<reply> remove_administrator(const rooms& in, call& c) {
   const auto name = c.at("name");
   c.about.object = name;
@@ -180,9 +229,8 @@ async<reply> remove_administrator(const rooms& in, call& c) {
     co_return field_error(errc::forbidden, "name",
                           "the coordinator itself calls the nodes by this name, and could not "
                           "manage them without it");
-  const auto force = c.request.query.find("force");
   const auto nodes = asked_nodes(in, c);
-  if (force == c.request.query.end() || force->second != "true") {
+  if (!c.is_forced()) {
     CUSTOS_CO_CHECK(nodes);
     CUSTOS_CO_CHECK(co_await check_others_remain(in, c, *nodes, name));
   }
@@ -194,6 +242,13 @@ async<reply> remove_administrator(const rooms& in, call& c) {
   if (!ended || ended->empty())
     warnings.push_back("do not add " + name +
                        " again before all nodes are upgraded, or its certificates work again");
+  const auto cluster = nodes->all().front().cluster;
+  if (const auto read = co_await exchange_key_list(in, cluster); !read)
+    warnings.push_back("keys that " + name +
+                       " has made for others may be missing here: " + read.failure().message);
+  for (const auto& key : current_keys(in, cluster))
+    if (key.by == name && key.owner != name && !is_key_in_use_here(in, c, key))
+      warnings.push_back(outliving_key_warning(key));
   if (in.access.users->user(name))
     warnings.push_back("a separate user named " + name +
                        " can still log in with a password. To end that, run `custos user remove " +
@@ -287,11 +342,50 @@ result<cluster_nodes> asked_nodes(const rooms& in, const call& c) {
   return nodes;
 }
 
+async<bool> needs_new_key(const rooms& in, const cluster_nodes& nodes,
+                          const new_administrator& given) {
+  const auto cluster = nodes.all().front().cluster;
+  CUSTOS_CO_TRY(const auto list, co_await exchange_key_list(in, cluster));
+  const auto here = in.access.certified->principals();
+  const auto ended = here->withdrawals.find(given.name);
+  const bool has_lost_key = ended != here->withdrawals.end() && !ended->second.keys.empty();
+  bool has_lapsed_key = false;
+  for (const auto& key : current_keys(in, cluster)) {
+    if (key.owner == given.name && !protocol::has_lapsed(key, list.policy, in.now()))
+      co_return false;
+    has_lapsed_key = has_lapsed_key || key.owner == given.name;
+  }
+  const auto role = role_at_coordinator(in, given.name);
+  if (role == no_role || !(list.policy.closed || has_lost_key || has_lapsed_key))
+    co_return false;
+  if (role != (given.is_operator ? operator_word : role_name(given.may)))
+    co_return field_error(errc::already_exists, "/role",
+                          given.name + " is an " + std::string(role) +
+                              ". Invite them with that role, or run `custos admin remove " +
+                              given.name + "` first");
+  co_return true;
+}
+
 async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes nodes,
                                     const new_administrator& given) {
   c.about.object = given.name;
+  const auto has_access = field_error(errc::already_exists, "/name",
+                                      given.name + " has access already: take it away first, or "
+                                                   "choose another name");
+  // A certificate that nobody gets must not put its key on the list.
+  auto unrecorded = nodes;
+  unrecorded.work_for(nullptr);
+  CUSTOS_CO_TRY(const auto known, co_await unrecorded.read_if_there(principal_kind, given.name));
+  const bool is_known = !known.empty() && !c.runs_again();
+  if (is_known) {
+    CUSTOS_CO_TRY(const bool needs_key, co_await needs_new_key(in, nodes, given));
+    if (!needs_key)
+      co_return has_access;
+  }
   const bj::object request{{"csr", given.csr}, {"name", given.name}};
   http::call issue("POST", "/cluster/v1/certificates", bj::serialize(request));
+  if (!c.run)
+    issue.headers = gateway::headers_of({given.by.empty() ? c.principal : given.by, ""});
   CUSTOS_CO_TRY(const auto issued, co_await nodes.ask_object(std::move(issue)));
   const auto* const pem = issued.if_contains("certificate");
   if (pem == nullptr || !pem->is_string())
@@ -300,16 +394,22 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
                 crypto::certificate_from_pem(as_bytes(std::string_view(pem->get_string()))));
   const auto role = given.is_operator ? operator_word : role_name(given.may);
   c.note_change("role", nullptr, bj::string(role));
-  const principal added{given.name, given.may};
-  const auto document = cluster::encode_object(added);
-  const auto made = co_await nodes.create(principal_kind, given.name, bj::serialize(document));
-  if (!made && made.failure().code == errc::already_exists)
-    co_return field_error(errc::already_exists, "/name",
-                          given.name + " has access already: take it away first, or choose "
-                                       "another name");
-  CUSTOS_CO_CHECK(made);
-  // A restore may have brought back the password of a former holder of this name.
-  CUSTOS_CO_CHECK(remove_password_of_login(in, given.name));
+  c.note_change("key_id", nullptr, bj::string(protocol::key_id_of(certificate)));
+  if (!is_known) {
+    const auto document = cluster::encode_object(principal{given.name, given.may});
+    const auto made = co_await nodes.create(principal_kind, given.name, bj::serialize(document));
+    if (!made && made.failure().code == errc::already_exists)
+      co_return has_access;
+    CUSTOS_CO_CHECK(made);
+    // A restore may have brought back the password of a former holder of this name.
+    CUSTOS_CO_CHECK(remove_password_of_login(in, given.name));
+  }
+  // The new key must work here even if the nodes go away. Otherwise its first use fetches the list.
+  std::vector<accepted_key> stored_on;
+  if (!given.server.empty())
+    stored_on.emplace_back(protocol::entry_for(certificate)).server = given.server;
+  [[maybe_unused]] const auto listed =
+      co_await exchange_key_list(in, nodes.all().front().cluster, std::move(stored_on));
   const bool accepted = is_accepted(in, certificate);
   const given_access access{given.may, in.now(), certificate.not_after(), given.is_operator};
   if (const withdrawal earlier{given.name, protocol::generation_of(certificate)};

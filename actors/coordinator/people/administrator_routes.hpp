@@ -12,6 +12,8 @@ struct new_administrator {
   role may = role::auditor;
   std::string csr;
   bool is_operator = false; ///< An operator is an auditor to the nodes.
+  std::string by = {};      ///< Who has invited this person, unless that is the caller.
+  std::string server = {};  ///< The server that stores the login, if any.
 };
 
 /// Returns a person with the role administrator, operator or auditor. Fails for any other word.
@@ -21,8 +23,13 @@ result<new_administrator> person_with_role(std::string name, std::string_view wo
 /// Returns the nodes of the trust authority cluster that ?cluster= names, or of the only one.
 result<cluster_nodes> asked_nodes(const rooms& in, const call& c);
 
+/// Returns whether the name has access but no key that works, as after the loss of its only laptop.
+/// Fails if it has another role than `given`, or if the nodes do not answer.
+async<bool> needs_new_key(const rooms& in, const cluster_nodes& nodes,
+                          const new_administrator& given);
+
 /// Has a node issue the certificate, and grants access at the nodes and the coordinator. Fails with
-/// errc::already_exists if the nodes know the name.
+/// errc::already_exists if the nodes know the name, unless it needs a new key.
 async<boost::json::object> add_administrator(const rooms& in, call& c, cluster_nodes nodes,
                                              const new_administrator& given);
 

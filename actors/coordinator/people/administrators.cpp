@@ -1,6 +1,7 @@
 #include "actors/coordinator/people/administrators.hpp"
 
 #include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/people/key_lists.hpp"
 #include "actors/coordinator/people/privileges.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/protocol/client_certificate.hpp"
@@ -58,7 +59,8 @@ result<withdrawal> read_withdrawal(const rocksdb::kv_entry& entry) {
 } // namespace
 
 bool is_administrator_key(std::string_view key) {
-  return key.starts_with(administrator_prefix) || key.starts_with(withdrawal_prefix);
+  return key.starts_with(administrator_prefix) || key.starts_with(withdrawal_prefix) ||
+         key.starts_with(key_list_prefix);
 }
 
 result<std::shared_ptr<administrators>>

@@ -44,7 +44,8 @@ result<caller> callers::by_session(std::string_view id, std::int64_t now) const 
   if (!session || !may)
     return unauthenticated(std::string(session_header),
                            "the session has ended, or there never was one");
-  return caller{session->user, *may};
+  const auto user = known_.users->user(session->user);
+  return caller{session->user, *may, user && user->factor};
 }
 
 result<caller> callers::by_token(std::string_view authorization, std::int64_t now) const {
@@ -53,7 +54,7 @@ result<caller> callers::by_token(std::string_view authorization, std::int64_t no
     return unauthenticated("Authorization", "expected a bearer token; a password makes a session: "
                                             "POST /api/session");
   CUSTOS_TRY(const auto found, known_.issuers->bearer_of(*token, now));
-  return caller{found.name, known_.users->may(found.roles)};
+  return caller{found.name, known_.users->may(found.roles), true};
 }
 
 result<caller> callers::who(const http::request& request, std::int64_t now) const {
@@ -64,10 +65,12 @@ result<caller> callers::who(const http::request& request, std::int64_t now) cons
   if (!request.peer)
     return unauthenticated("client certificate", "expected one, or a session or a bearer token");
   CUSTOS_TRY(const auto found, peers_.principal_of(request.peer, *certified_(), now));
+  CUSTOS_CHECK(known_.keys->admit(request.peer, now));
   auto role = found.may == custos::role::administrator ? trusted_admin_role : auditor_role;
   if (known_.certified && known_.certified->role_of(found.name) == operator_role)
     role = operator_role;
-  return caller{found.name, *built_in_privileges(role)};
+  return caller{found.name, *built_in_privileges(role),
+                known_.keys->is_unlocked(request.peer, now)};
 }
 
 std::optional<error> refusal_of(const caller& who, const requirement& needed) {

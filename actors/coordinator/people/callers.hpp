@@ -4,6 +4,7 @@
 
 #include "actors/coordinator/people/accounts.hpp"
 #include "actors/coordinator/people/administrators.hpp"
+#include "actors/coordinator/people/key_lists.hpp"
 #include "actors/coordinator/people/login_attempts.hpp"
 #include "actors/coordinator/people/sessions.hpp"
 #include "actors/coordinator/people/token_issuers.hpp"
@@ -25,6 +26,7 @@ inline constexpr std::string_view session_header = "vmware-api-session-id";
 /// What callers are known by; nothing in it is null.
 struct access_control {
   std::shared_ptr<administrators> certified; ///< by client certificate
+  std::shared_ptr<key_lists> keys = std::make_shared<key_lists>();
   std::shared_ptr<accounts> users;
   std::shared_ptr<session_table> sessions;
   std::shared_ptr<login_attempts> attempts = std::make_shared<login_attempts>();
@@ -44,6 +46,7 @@ struct access_control {
 struct caller {
   std::string name;
   privilege_set may;
+  bool gave_code = false; ///< It has shown a second factor, or an identity provider vouches for it.
 };
 
 /// Thread-safe.

@@ -33,6 +33,12 @@ async<bool> change_withdrawal(const cluster_nodes& nodes, std::string name,
   co_return written.failure();
 }
 
+withdrawal withdrawal_of(const rooms& in, const std::string& name) {
+  const auto known = in.access.certified->principals();
+  const auto found = known->withdrawals.find(name);
+  return found == known->withdrawals.end() ? withdrawal() : found->second;
+}
+
 } // namespace
 
 async<bool> withdraw_name(const rooms& in, const cluster_nodes& nodes, const std::string& name) {
@@ -45,13 +51,11 @@ async<bool> withdraw_name(const rooms& in, const cluster_nodes& nodes, const std
 }
 
 withdrawal coordinator_withdrawal(const rooms& in) {
-  const auto known = in.access.certified->principals();
-  const auto found = known->withdrawals.find(in.own->connection_name);
-  return found == known->withdrawals.end() ? withdrawal() : found->second;
+  return withdrawal_of(in, in.own->connection_name);
 }
 
-async<> send_withdrawn_keys(const rooms& in) {
-  const auto ended = coordinator_withdrawal(in);
+async<> send_withdrawn_keys(const rooms& in, std::string name) {
+  const auto ended = withdrawal_of(in, name);
   const withdrawal_change add_keys = [&ended](cluster::editable<withdrawal>& edited) {
     for (const auto& key : ended.keys)
       if (std::ranges::count(edited->keys, key) == 0)
@@ -62,9 +66,9 @@ async<> send_withdrawn_keys(const rooms& in) {
   result<void> outcome;
   for (const auto& cluster : in.authorities.ids()) {
     const auto nodes = in.authorities.nodes_of(cluster);
-    if (ended.name.empty() || !nodes)
+    if ((ended.keys.empty() && ended.dated_keys.empty()) || !nodes)
       continue;
-    const auto sent = co_await change_withdrawal(*nodes, in.own->connection_name, add_keys);
+    const auto sent = co_await change_withdrawal(*nodes, name, add_keys);
     if (!sent)
       outcome = sent.failure();
     else if (!*sent)
@@ -85,7 +89,7 @@ later<std::vector<std::string>> nodes_that_may_accept(const rooms& in, std::stri
 async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal ended,
                                                     std::string what) {
   CUSTOS_CO_CHECK(in.access.certified->withdraw(ended));
-  const auto sent = co_await send_withdrawn_keys(in);
+  const auto sent = co_await send_withdrawn_keys(in, ended.name);
   if (sent)
     co_return co_await nodes_that_may_accept(in, what);
   co_return std::vector<std::string>(

@@ -11,8 +11,9 @@ async<bool> withdraw_name(const rooms& in, const cluster_nodes& nodes, const std
 
 /// Returns what has been withdrawn from the name that the coordinators share.
 withdrawal coordinator_withdrawal(const rooms& in);
-/// Makes the nodes of every trust authority withdraw the same. Fails if one of them cannot.
-async<> send_withdrawn_keys(const rooms& in);
+/// Makes the nodes of every trust authority refuse the keys that are withdrawn from this name here.
+/// Fails if one of them cannot.
+async<> send_withdrawn_keys(const rooms& in, std::string name);
 
 /// Returns a warning for each node that may still accept `whom`, because it lacks the last change.
 later<std::vector<std::string>> nodes_that_may_accept(const rooms& in, std::string whom);

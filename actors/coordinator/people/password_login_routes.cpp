@@ -48,6 +48,8 @@ async<reply> set_own_password(const rooms& in, call& c) {
   if (has_session(c) || !c.request.header_value("Authorization").empty())
     co_return make_error(errc::forbidden, "this needs a login from `custos login`. Without one, "
                                           "ask an administrator to run `custos user set-password`");
+  if (c.is_locked)
+    co_return protocol::needs_code();
   CUSTOS_CO_TRY(const auto password, body.secret_string("password", password_bytes_max));
   std::optional<second_factor> factor;
   if (body.has("secret")) {

@@ -21,6 +21,8 @@ struct second_factor {
   std::shared_ptr<const crypto::secret_bytes> secret; ///< 160 bits in base32.
   std::int64_t used_step = 0;                         ///< The step of the last accepted code.
   std::int64_t wrong_codes = 0; ///< The wrong codes that are not forgiven yet.
+  std::string sealed = {};      ///< The secret as it is stored, or empty if that is plaintext.
+  bool is_unreadable = false;   ///< `sealed` did not open, so no code fits `secret`.
 
   [[nodiscard]] bool is_locked() const { return wrong_codes >= wrong_codes_max; }
 };

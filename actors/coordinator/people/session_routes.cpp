@@ -120,6 +120,10 @@ result<std::string> log_in(const access_control& known, const login& given, cons
                            const std::string& remote, std::int64_t now) {
   CUSTOS_CHECK(known.check_may_have_session(user));
   if (user.factor) {
+    if (user.factor->is_unreadable)
+      return make_error(errc::unauthenticated,
+                        "this account's second factor was sealed with a key that the coordinator "
+                        "has lost. Set a new one with `custos user second-factor`");
     if (user.factor->is_locked())
       return make_error(errc::unauthenticated,
                         "this account is locked after too many wrong codes. Set a new password "

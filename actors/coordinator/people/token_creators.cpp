@@ -31,9 +31,12 @@ result<token_limits> current_limits(const access_control& known,
                                     const host_tokens::redeemed& token) {
   auto out = token.limits;
   const auto may = rights_of_creator(known, token.creator);
-  if (!may || token.is_completed)
+  // An earlier release stored no creator, and only an identity provider knows its users' rights.
+  const bool is_unknowable =
+      token.creator.empty() || !known.issuers || !known.issuers->all().empty();
+  if (token.is_completed || (!may && is_unknowable))
     return out;
-  if (!may_create_token(*may, token))
+  if (!may || !may_create_token(*may, token))
     return field_error(
         errc::forbidden, "/secret",
         "the creator of this token has lost the right to grant it. Ask for a new one");

@@ -37,9 +37,7 @@ std::string followed_detail(const std::vector<member>& before, const member_chan
       add(m.id, &*old, &m);
   for (const auto& m : changes.removed)
     add(m.id, &m, nullptr);
-  auto detail = changes.text();
-  audit::append_changes(detail, std::move(all));
-  return detail;
+  return audit::record_details{changes.text()}.add(std::move(all)).text();
 }
 
 } // namespace

@@ -17,7 +17,7 @@ using p = privilege;
 namespace {
 
 async<reply> back_up_coordinator(const rooms& in, call& c, gateway::backup_recipient whose) {
-  c.about.detail = "for " + whose.thumbprint;
+  c.describe("for " + whose.thumbprint);
   c.about.outcome = "asked";
   in.audit(c.about);
   // Earlier releases of `custos` refuse a backup with this section.
@@ -92,8 +92,8 @@ async<> record_backup_night(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto night, read_backup_night(c.request.body));
   night.server = server.name;
   night.at = in.now();
-  c.about.detail = (night.is_stored ? "stored" : "not stored") +
-                   (night.problem.empty() ? "" : ": " + night.problem);
+  c.describe((night.is_stored ? "stored" : "not stored") +
+             (night.problem.empty() ? "" : ": " + night.problem));
   if (night.is_stored)
     in.count_backup(true);
   const auto group = in.group->status().coordinators;

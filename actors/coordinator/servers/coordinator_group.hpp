@@ -15,6 +15,7 @@ struct group_coordinator {
   bool votes = false;
   bool answers = false;
   std::string key_id = {}; ///< The id of its client key. An earlier release reports none.
+  bool reads_sealed_factors = false;
 };
 
 struct group_status {

@@ -4,23 +4,25 @@
 #include "actors/coordinator/earlier/dated_certificates.hpp"
 #include "actors/coordinator/people/administrator_routes.hpp"
 #include "actors/coordinator/people/credentials.hpp"
+#include "actors/coordinator/people/key_list_calls.hpp"
 #include "messages/protocol/client_certificate.hpp"
 #include "messages/protocol/earlier/certificate_successor.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace custos::coordinator {
 
 namespace {
 
-std::string root_on(const group_coordinator& server) {
-  return "root-on-" + server.name;
+std::string root_on(const std::string& server) {
+  return std::string(protocol::root_login_prefix) + server;
 }
 
 /// Returns why the key cannot be withdrawn and what to do about it, or an empty text if it can.
 std::string why_key_stays(const group_status& group, const group_coordinator& leaving) {
-  const std::string remedy =
-      ". Run `custos coordinator withdraw-old-keys` when all servers are upgraded";
+  const std::string remedy = ". When all servers are upgraded, run `custos coordinator "
+                             "withdraw-old-keys` and `custos admin close-list`";
   if (leaving.key_id.empty())
     return "it ran an earlier release, which did not report its key" + remedy;
   for (const auto& other : group.coordinators) {
@@ -32,6 +34,38 @@ std::string why_key_stays(const group_status& group, const group_coordinator& le
       return other.name + " runs an earlier release, and may use the same key" + remedy;
   }
   return {};
+}
+
+/// Withdraws the other coordinator keys on these servers and their logins of root. Returns warnings
+/// about what remains, such as a person's login that was stored there.
+async<std::vector<std::string>> withdraw_keys_on(const rooms& in, call& c,
+                                                 std::set<std::string> servers) {
+  std::vector<std::string> warnings;
+  withdrawal ended{in.own->connection_name};
+  for (const auto& cluster : in.authorities.ids()) {
+    for (const auto& key : stray_coordinator_keys(in, cluster))
+      if (servers.contains(key.server) &&
+          (!c.request.peer || key.key_id != protocol::key_id_of(c.request.peer)))
+        ended.keys.push_back(key.key_id);
+    for (const auto& key : current_keys(in, cluster))
+      if (servers.contains(key.server) && key.owner != ended.name &&
+          key.owner != root_on(key.server))
+        warnings.push_back(stored_login_warning(key));
+  }
+  if (!ended.keys.empty()) {
+    CUSTOS_CO_TRY(const auto more, co_await withdraw_everywhere(in, ended, "the servers' keys"));
+    warnings.insert(warnings.end(), more.begin(), more.end());
+  }
+  for (const auto& server : servers) {
+    const auto root = root_on(server);
+    if (!in.access.certified->principals()->principals.contains(root))
+      continue;
+    const auto nodes = asked_nodes(in, c);
+    if (const auto gone = co_await end_access(in, c, nodes, root); !gone)
+      warnings.push_back("the nodes may still accept the login of root on " + server +
+                         ". Run `custos admin remove " + root + "` when they answer");
+  }
+  co_return warnings;
 }
 
 } // namespace
@@ -71,7 +105,15 @@ async<> check_joining_key(const rooms& in, const call& c) {
     if (next)
       accepted = in.group->check_peer(*next);
   }
-  co_return accepted;
+  CUSTOS_CO_CHECK(accepted);
+  if (in.access.keys->check(peer, in.now()))
+    co_return result<void>();
+  const auto read = co_await read_key_lists(in);
+  auto listed = in.access.keys->check(peer, in.now());
+  // The node of a new server puts the key on the list as soon as it has caught up.
+  if (!listed)
+    listed.failure().code = errc::unavailable;
+  co_return listed || read ? listed : read;
 }
 
 async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
@@ -89,16 +131,37 @@ async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
   if (in.known->recovery().secret_on.contains(leaving.name))
     warnings.push_back("the recovery secret is on " + leaving.name +
                        ". Replace it with `custos backup enable --replace`, or with a rekey");
-  const auto root = root_on(leaving);
-  if (in.access.certified->principals()->principals.contains(root)) {
-    const auto nodes = asked_nodes(in, c);
-    const auto ended = co_await end_access(in, c, nodes, root);
-    if (!ended)
-      warnings.push_back(
-          "the nodes may still accept the login of root on that server. Run `custos admin remove " +
-          root + "` when they answer");
-  }
+  std::set<std::string> servers;
+  servers.insert(leaving.name);
+  CUSTOS_CO_TRY(const auto more, co_await withdraw_keys_on(in, c, std::move(servers)));
+  warnings.insert(warnings.end(), more.begin(), more.end());
   co_return warnings;
+}
+
+async<reply> withdraw_lost_servers(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto own, calling_coordinator(in, c.request.peer));
+  c.about.actor = root_on(own.name);
+  std::set<std::string> lost;
+  bool is_open = false;
+  for (const auto& cluster : in.authorities.ids()) {
+    CUSTOS_CO_TRY(const auto list, co_await exchange_key_list(in, cluster));
+    is_open = is_open || !list.policy.closed;
+    for (const auto& key : list.keys)
+      lost.insert(key.server);
+  }
+  const auto people = in.access.certified->principals();
+  for (const auto& [name, person] : people->principals)
+    if (name.starts_with(protocol::root_login_prefix))
+      lost.insert(name.substr(protocol::root_login_prefix.size()));
+  lost.erase("");
+  for (const auto& one : in.group->status().coordinators)
+    lost.erase(one.name);
+  c.note_change("servers", boost::json::value_from(lost), boost::json::array());
+  CUSTOS_CO_TRY(auto warnings, co_await withdraw_keys_on(in, c, lost));
+  if (is_open)
+    warnings.emplace_back("keys of lost servers may still work, because the list of accepted keys "
+                          "is open. Run `custos admin close-list`");
+  co_return c.reports(warnings);
 }
 
 std::vector<std::string> removed_secret_holders(const rooms& in) {
@@ -115,7 +178,7 @@ std::vector<std::string> removed_secret_holders(const rooms& in) {
 
 async<reply> log_in_locally(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto server, calling_coordinator(in, c.request.peer));
-  const auto name = root_on(server);
+  const auto name = root_on(server.name);
   c.about.actor = name;
   CUSTOS_CO_TRY(auto body, json::parse_object(c.request.body, body_bytes_max));
   CUSTOS_CO_TRY(const auto csr, body.string("csr", pem_bytes_max));
@@ -125,8 +188,8 @@ async<reply> log_in_locally(const rooms& in, call& c) {
   // Without a majority, this fails before the last login has been ended.
   CUSTOS_CO_CHECK(co_await nodes->read_if_there("principals", name));
   CUSTOS_CO_CHECK(co_await end_access(in, c, nodes, name));
-  c.about.detail.clear();
-  const new_administrator root{name, role::administrator, csr};
+  c.forget_changes();
+  const new_administrator root{name, role::administrator, csr, false, name, server.name};
   CUSTOS_CO_TRY(auto login, co_await issue_login(in, c, *nodes, root));
   login["coordinator"] = server.url;
   co_return login;

@@ -17,6 +17,10 @@ async<> check_joining_key(const rooms& in, const call& c);
 async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
                                                      group_coordinator leaving);
 
+/// Withdraws the keys and the logins of root that lie on servers outside the group, as after a
+/// recovery. Its answer warns of what remains. The caller needs the key of a coordinator.
+async<reply> withdraw_lost_servers(const rooms& in, call& c);
+
 /// Returns the servers that stored the recovery secret when they left the site.
 std::vector<std::string> removed_secret_holders(const rooms& in);
 

@@ -7,6 +7,7 @@
 #include "actors/coordinator/servers/coordinator_group.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"
 #include "actors/gateway/serving/log_move.hpp"
+#include "adapters/text/strings.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/protocol/client_certificate.hpp"
 #include "messages/protocol/coordinator_list.hpp"
@@ -60,7 +61,7 @@ result<std::string> admit_coordinator(const rooms& in, call& c) {
       !parsed || parsed->scheme != "https" || parsed->path != "/" || url.find(',') != url.npos)
     return field_error(errc::invalid_argument, "/url", "expected https://host:port");
   c.about.object = name;
-  c.about.detail = url;
+  c.describe(url);
   return group->admit(name, url, static_cast<std::uint16_t>(port),
                       protocol::key_id_of(c.request.peer));
 }
@@ -73,8 +74,11 @@ async<reply> join_group(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto welcome, co_await change_group(in, admit));
   // A coordinator that joins under the name of a lost one replaces it.
   const auto replaced = coordinator_named(before, c.about.object);
-  if (replaced && replaced->key_id != protocol::key_id_of(c.request.peer))
-    CUSTOS_CO_CHECK(co_await withdraw_coordinator(in, c, *replaced));
+  if (replaced && replaced->key_id != protocol::key_id_of(c.request.peer)) {
+    CUSTOS_CO_TRY(const auto warnings, co_await withdraw_coordinator(in, c, *replaced));
+    c.note_change("remains", nullptr,
+                  warnings.empty() ? bj::value() : bj::string(text::joined(warnings, "; ")));
+  }
   co_return reply::json(std::move(welcome));
 }
 
@@ -126,6 +130,10 @@ void add_coordinator_operations(operations& to, const rooms& in) {
           privilege::manage_users,
           "Withdraws the dated certificates of coordinators that are not in the group"},
          [&in](call& c) { return withdraw_old_keys(in, c); });
+  to.act({"DELETE", "/custos/v1/lost-servers", "custos:Coordinators.withdrawLost", judges_callers,
+          "Withdraws the keys of servers that are not in the group; the caller needs the key of a "
+          "coordinator"},
+         [&in](call& c) { return withdraw_lost_servers(in, c); });
   to.act({"POST", "/custos/v1/local-logins", "custos:Administrators.logInLocally", judges_callers,
           "Issues a login for root on a server; the caller needs the key of its coordinator", 201},
          [&in](call& c) { return log_in_locally(in, c); });

@@ -154,6 +154,12 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "killed."},
     {"night-missed", severity::warning, passes, "Backups", own,
      "Server {subjects} has reported no daily backup since {time}."},
+    {"key-list-open", severity::notice, passes, "Access", own,
+     "The list of accepted keys is open, so every certificate that the site ever issued gets in "
+     "unless it was withdrawn.",
+     "the list of accepted keys is open"},
+    {"stray-coordinator-key", severity::warning, passes, "Access", own,
+     "A key on {subjects} has the rights of a coordinator, but no coordinator uses it."},
     {"daily-backups-off", severity::notice, passes, "Daily backups", own, "Daily backups are off.",
      "off"},
     {"secret-on-removed-server", severity::warning, passes, "Backup secret", own,

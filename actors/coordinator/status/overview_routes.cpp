@@ -14,6 +14,7 @@
 #include "actors/coordinator/impact/lockouts.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
 #include "actors/coordinator/inventory/member_documents.hpp"
+#include "actors/coordinator/people/key_list_calls.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"
@@ -297,6 +298,18 @@ void add_coordinators(const rooms& in, privilege_set may, protocol::overview& to
   }
 }
 
+void add_key_lists(const rooms& in, privilege_set may, protocol::overview& to) {
+  for (const auto& cluster : in.authorities.ids()) {
+    const auto list = in.access.keys->list_of(cluster);
+    if (!list || !list->is_kept || !may.has(p::read_users))
+      continue;
+    auto& shown = (to.key_lists ? *to.key_lists : to.key_lists.emplace()).emplace_back();
+    shown = {cluster, list->policy.closed};
+    for (const auto& key : stray_coordinator_keys(in, cluster))
+      shown.stray_keys.push_back({key.server, removal_command(key)});
+  }
+}
+
 void add_unknown_access(protocol::overview& to, const std::string& reason) {
   if (to.trust_authority.empty())
     return;
@@ -437,6 +450,7 @@ later<protocol::overview> site_overview(const rooms& in, privilege_set may,
   if (!may_see_lockouts(may))
     add_unknown_access(out, "your roles do not allow you to read key providers and hosts");
   add_coordinators(in, may, out);
+  add_key_lists(in, may, out);
   out.findings = findings_of_site(out, in.now());
   co_return out;
 }

@@ -23,6 +23,19 @@ void judge_certificates(std::vector<protocol::certificate_overview> all, std::in
   }
 }
 
+void judge_key_lists(const std::vector<protocol::key_list_overview>& all, site_findings& out) {
+  for (const auto& list : all) {
+    if (!list.closed)
+      out.push_back(
+          {.code = "key-list-open", .cluster = list.cluster, .remedy = "custos admin close-list"});
+    for (const auto& key : list.stray_keys)
+      out.push_back({.code = "stray-coordinator-key",
+                     .cluster = list.cluster,
+                     .subjects = {key.server},
+                     .remedy = key.removal});
+  }
+}
+
 } // namespace
 
 site_findings findings_of_site(const protocol::overview& site, std::int64_t now) {
@@ -32,6 +45,8 @@ site_findings findings_of_site(const protocol::overview& site, std::int64_t now)
   judge_keys(site, out);
   if (site.certificates)
     judge_certificates(*site.certificates, now, out);
+  if (site.key_lists)
+    judge_key_lists(*site.key_lists, out);
   judge_backups(site, now, out);
   for (auto& one : out)
     one = completed_finding(std::move(one));

@@ -1,19 +1,22 @@
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/backup_route.hpp"
 #include "messages/protocol/backup_night.hpp"
+#include "messages/protocol/key_list.hpp"
 
 namespace custos::gateway {
 
 namespace {
 
 async<http::response> back_up(const node_ports& ports, const routed_request& r) {
+  if (r.is_locked)
+    co_return protocol::needs_code();
   CUSTOS_CO_TRY(const auto recipient, read_backup_recipient(r.request.body));
   r.records_itself();
   const auto about = record_of(r, "cluster.backup", "", "asked", "for " + recipient.thumbprint);
   ports.audit(about);
-  // An earlier `custos` cannot read a backup that has the register.
-  const bool with_register = r.request.query.contains("with-register");
-  auto file = co_await ports.make_backup(recipient.key, with_register);
+  const backup_parts parts{r.request.query.contains("with-register"),
+                           r.request.query.contains(protocol::with_key_list_parameter)};
+  auto file = co_await ports.make_backup(recipient.key, parts);
   ports.audit(about.ended(file));
   if (!file)
     co_return file.failure();

@@ -1,15 +1,17 @@
 // Routes of the node API about the cluster: its members, certificates and data key.
 
+#include "actors/audit/changes/logged_change.hpp"
 #include "actors/audit/config_change.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/configuration_wire.hpp"
+#include "actors/gateway/serving/call_record.hpp"
 #include "actors/gateway/serving/log_move.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/clock.hpp"
-#include "messages/protocol/client_certificate.hpp"
 #include "messages/protocol/cluster_report.hpp"
 #include "messages/protocol/join_token.hpp"
+#include "messages/protocol/key_list.hpp"
 
 #include <boost/json.hpp>
 
@@ -71,11 +73,10 @@ result<std::string> detail_of_join(std::string_view request) {
   CUSTOS_TRY(const auto text, body.secret_string("secret", secret_chars_max));
   CUSTOS_TRY(const auto secret, crypto::secret_from_base64url(text));
   CUSTOS_TRY(const auto node, body.string("node_name", object_name_bytes_max));
-  std::string out;
-  audit::append_changes(
-      out, {{"node", nullptr, bj::string(node)},
-            {"token", nullptr, bj::string(protocol::join_token_id(secret.reveal_secret()))}});
-  return out;
+  return audit::record_details()
+      .add("node", nullptr, bj::string(node))
+      .add("token", nullptr, bj::string(protocol::join_token_id(secret.reveal_secret())))
+      .text();
 }
 
 async<http::response> join_node(const node_ports& ports, const routed_request& r) {
@@ -96,6 +97,8 @@ async<http::response> join_node(const node_ports& ports, const routed_request& r
 }
 
 async<http::response> issue_node_token(const node_ports& ports, const routed_request& r) {
+  if (r.is_locked)
+    co_return protocol::needs_code();
   CUSTOS_CO_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
   CUSTOS_CO_TRY(const auto life_s, body.integer("life_s", 1, join_token_life_s_max));
   CUSTOS_CO_TRY(const auto url, body.string("url", 512));
@@ -105,10 +108,11 @@ async<http::response> issue_node_token(const node_ports& ports, const routed_req
       ports.keys->new_join_token(static_cast<std::uint32_t>(life_s), url, r.principal);
   auto record = record_of(r, "cluster.token").ended(token);
   if (const auto parts = token ? protocol::parse_join_token(*token) : token.failure())
-    audit::append_changes(
-        record.detail,
-        {{"token", nullptr, bj::string(protocol::join_token_id(parts->secret.reveal_secret()))},
-         {"expires", nullptr, bj::string(timestamp(ports.now() + life_s))}});
+    record.detail = audit::record_details()
+                        .add("token", nullptr,
+                             bj::string(protocol::join_token_id(parts->secret.reveal_secret())))
+                        .add("expires", nullptr, bj::string(timestamp(ports.now() + life_s)))
+                        .text();
   ports.audit(std::move(record));
   if (!token)
     co_return token.failure();
@@ -124,18 +128,24 @@ async<http::response> revoke_node_token(const node_ports& ports, const routed_re
 }
 
 async<http::response> certify_person(const node_ports& ports, const routed_request& r) {
+  if (r.is_locked)
+    co_return protocol::needs_code();
   CUSTOS_CO_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
   CUSTOS_CO_TRY(const auto csr, body.string("csr", 16384));
   CUSTOS_CO_TRY(const auto name, body.string("name", object_name_bytes_max));
   CUSTOS_CO_CHECK(body.finish());
+  CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
+  const bool is_for_other = r.principal == audit::coordinator_actor && !whom.name.empty();
+  const auto by = is_for_other ? whom.name : r.principal;
   r.records_itself();
   auto record = record_of(r, "cluster.certificate", name);
   r.intends({record});
-  const auto pem = co_await ports.keys->issue_certificate(csr, name);
+  const auto pem = co_await ports.keys->issue_certificate(csr, name, by);
   record = record.ended(pem);
   if (const auto issued = pem ? crypto::certificate_from_pem(as_bytes(*pem)) : pem.failure())
-    audit::append_change(record.detail, "key_id", nullptr,
-                         bj::string(protocol::key_id_of(*issued)));
+    record.detail = audit::record_details()
+                        .add("key_id", nullptr, bj::string(protocol::key_id_of(*issued)))
+                        .text();
   ports.audit(std::move(record));
   if (!pem)
     co_return pem.failure();

@@ -6,8 +6,8 @@
 #include "actors/gateway/routes/preconditions.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "actors/gateway/serving/page_query.hpp"
-#include "messages/checks.hpp"
 #include "messages/protocol/config_batch.hpp"
+#include "messages/protocol/key_list.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -61,8 +61,15 @@ std::string listed(object_kind kind, const config_documents& documents) {
   return out += '}';
 }
 
-std::vector<written_object> written_by(const node_ports& ports, const config_applied& applied) {
-  return applied.changed ? ports.take_written(applied.revision) : std::vector<written_object>();
+/// Fails if the caller may not write objects of this kind through these routes.
+result<void> check_writable(const routed_request& r, object_kind kind) {
+  // Whoever could write one would know the key that secrets are sealed under from then on.
+  if (is_made_by_cluster(kind) || is_of_key_list(kind))
+    return make_error(errc::forbidden,
+                      "only the cluster itself writes " + std::string(to_string(kind)));
+  if (r.is_locked && (kind == object_kind::principal || kind == object_kind::withdrawal))
+    return protocol::needs_code();
+  return {};
 }
 
 /// The audit records of a call that writes or erases objects, one for each of them.
@@ -82,19 +89,21 @@ public:
 
   /// Replaces the requested values with the difference between the stored documents. They stay if
   /// that is unknown, as when the change has reached this node in a snapshot.
-  void complete(const config_applied& applied, const std::vector<written_object>& written) {
-    std::map<std::pair<object_kind, std::string_view>, const written_object*> last;
-    for (const auto& one : written)
-      last[{one.kind, one.name}] = &one;
+  void complete(const node_ports& ports, const config_applied& applied) {
+    std::map<std::pair<object_kind, std::string_view>, written_object> stored;
+    for (const auto& one : writes_)
+      if (auto own = applied.changed ? ports.take_written(applied.revision, one.kind, one.name)
+                                     : std::nullopt)
+        stored[{one.kind, one.name}] = *std::move(own);
     for (auto& [kind, name, erases, change] : writes_) {
       change.revision = applied.revision;
-      if (applied.changed && written.empty())
+      if (applied.changed && stored.empty())
         continue;
       change.is_request = false;
       change.members.clear();
-      if (const auto own = last.find({kind, name}); own != last.end()) {
-        change.created = own->second->before.empty();
-        change.members = audit::difference(own->second->before, erases ? "" : own->second->after);
+      if (const auto own = stored.find({kind, name}); own != stored.end()) {
+        change.created = own->second.before.empty();
+        change.members = audit::difference(own->second.before, erases ? "" : own->second.after);
       }
     }
   }
@@ -121,17 +130,10 @@ private:
   std::vector<write> writes_;
 };
 
-bool may_still_take_effect(const error& why) {
-  return why.check == checks::cluster_outcome_unknown || why.code == errc::timeout;
-}
-
 /// Makes a change, and records its writes unless it has surely failed.
 async<config_applied> apply_on_record(const node_ports& ports, const routed_request& r,
                                       config_command command, write_records& writes) {
-  // Whoever could write one would know the key that secrets are sealed under from then on.
-  if (command.action != config_action::batch && is_made_by_cluster(command.kind))
-    co_return make_error(errc::forbidden,
-                         "only the cluster itself writes " + std::string(to_string(command.kind)));
+  CUSTOS_CO_CHECK(check_writable(r, command.kind));
   command.operation_id = r.request.header_value("Custos-Operation-Id");
   command.actor = r.principal;
   r.intends(writes.records());
@@ -143,7 +145,7 @@ async<config_applied> apply_on_record(const node_ports& ports, const routed_requ
     }
   CUSTOS_CO_CHECK(applied);
   r.records_itself();
-  writes.complete(*applied, written_by(ports, *applied));
+  writes.complete(ports, *applied);
   for (auto& record : writes.records())
     ports.audit(std::move(record));
   co_return applied;
@@ -179,8 +181,10 @@ async<http::response> write_batch(const node_ports& ports, const routed_request&
   CUSTOS_CO_TRY(const auto batch, protocol::decode_batch(r.request.body));
   CUSTOS_CO_TRY(auto whom, on_behalf_of(r.request));
   write_records writes(r, std::move(whom));
-  for (const auto& one : batch)
+  for (const auto& one : batch) {
+    CUSTOS_CO_CHECK(check_writable(r, one.kind));
     writes.add(one.kind, one.name, one.document, one.document.empty());
+  }
   auto command = batch.front().command();
   command.action = config_action::batch;
   command.document = r.request.body.view();

@@ -142,8 +142,8 @@ void node_api::add_host_routes() {
             "The host's last boot, compared with every image, event by event", explain_boot);
   add_async("DELETE", base + "/{host}", access::administrator,
             "Forgets a host: binding, record and evidence; it may then be bound anew", forget);
-  add_async("POST", "/attestation/v1/simulate", access::administrator,
-            "Judges the kept evidence of all hosts as if these changes had been made", simulate);
+  add_question("/attestation/v1/simulate",
+               "Judges the kept evidence of all hosts as if these changes had been made", simulate);
   add("GET", "/attestation/v1/images", access::auditor,
       "When a host was last attested with each image", [this](const routed_request&) {
         const auto times = ports_.hosts->images_last_attested();

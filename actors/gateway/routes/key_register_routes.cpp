@@ -1,5 +1,6 @@
 // The routes of the register of keys.
 
+#include "actors/audit/changes/logged_change.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "messages/protocol/keyprovider/register/register_entry.hpp"
@@ -10,6 +11,21 @@ namespace {
 
 callback<std::string> answer_register_document(const http::responder& respond) {
   return answer_with<std::string>(respond, [](const std::string& document) { return document; });
+}
+
+/// Returns a callback that answers, and first records the call as a change. The coordinator's
+/// calls go to every node, and it has its own record of them.
+callback<std::string> answer_register_change(const node_ports& ports, const routed_request& r,
+                                             audit_record record, const http::responder& respond) {
+  if (r.principal == audit::coordinator_actor)
+    return answer_register_document(respond);
+  r.records_itself();
+  r.intends({record});
+  return [&ports, record = std::move(record),
+          answer = answer_register_document(respond)](result<std::string> done) {
+    ports.audit(record.ended(done));
+    answer(std::move(done));
+  };
 }
 
 } // namespace
@@ -36,10 +52,14 @@ void node_api::add_key_register_routes() {
       [this](routed_request& r, const http::responder& respond) -> result<void> {
         if (!keyprovider::is_key_id(r.path.at("id")))
           return field_error(errc::invalid_argument, "id", "expected 32 hexadecimal digits");
-        const auto host = r.request.query.find("host");
-        ports_.key_register.forget(r.path.at("id"),
-                                   host == r.request.query.end() ? "" : host->second,
-                                   answer_register_document(respond));
+        const auto given = r.request.query.find("host");
+        const auto host = given == r.request.query.end() ? "" : given->second;
+        audit::record_details details;
+        if (!host.empty())
+          details.add("host", boost::json::string(host), nullptr);
+        const auto record = record_of(r, "cluster.forget_key", r.path.at("id"), "", details.text());
+        ports_.key_register.forget(r.path.at("id"), host,
+                                   answer_register_change(ports_, r, record, respond));
         return {};
       });
   add("POST", keyprovider::register_moves_path, access::administrator,
@@ -50,7 +70,13 @@ void node_api::add_key_register_routes() {
         if (!is_host_name(wanted.from) || !is_host_name(wanted.to) || wanted.from == wanted.to)
           return make_error(errc::invalid_argument,
                             R"(expected two different hosts in "from" and "to")");
-        ports_.key_register.move(std::move(wanted), answer_register_document(respond));
+        const auto record = record_of(
+            r, "cluster.move_keys", wanted.from, "",
+            audit::record_details()
+                .add("host", boost::json::string(wanted.from), boost::json::string(wanted.to))
+                .text());
+        ports_.key_register.move(std::move(wanted),
+                                 answer_register_change(ports_, r, record, respond));
         return {};
       });
   // The handler checks the caller, because nodes are not principals.

@@ -42,6 +42,10 @@ bool has_object(const config_snapshot& in, object_kind kind, std::string_view na
     return in.key_holders.contains(name);
   case object_kind::quarantine:
     return in.quarantines.contains(name);
+  case object_kind::accepted_key:
+    return in.accepted_keys.contains(name);
+  case object_kind::key_policy:
+    return in.key_policies.contains(name);
   case object_kind::rekey:
     return in.rekeys.contains(name);
   case object_kind::withdrawal:

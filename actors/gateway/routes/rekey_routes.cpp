@@ -2,6 +2,7 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/configuration_wire.hpp"
+#include "messages/protocol/key_list.hpp"
 #include "messages/protocol/rekey/rekey_wire.hpp"
 
 namespace custos::gateway {
@@ -17,6 +18,8 @@ boost::json::object shown_rekey(const node_ports& ports) {
 }
 
 async<http::response> begin_rekey(const node_ports& ports, const routed_request& r) {
+  if (r.is_locked)
+    co_return protocol::needs_code();
   CUSTOS_CO_TRY(const auto body, json::parse_any(r.request.body, rekey_order_bytes_max));
   const auto order = protocol::decode<protocol::rekey_order>(json::object_in(body));
   r.records_itself();

@@ -1,18 +1,11 @@
 #include "actors/gateway/serving/behalf_detail.hpp"
 
-#include <boost/json.hpp>
+#include "actors/audit/config_change.hpp"
 
 namespace custos::gateway {
 
 std::string with_behalf(std::string detail, const on_behalf& whom) {
-  boost::json::object members;
-  if (!whom.name.empty())
-    members["for"] = whom.name;
-  if (!whom.task.empty())
-    members["task"] = whom.task;
-  if (!members.empty())
-    detail += (detail.empty() ? "" : " ") + boost::json::serialize(members);
-  return detail;
+  return audit::record_details{std::move(detail), {0, whom.name, whom.task}}.text();
 }
 
 } // namespace custos::gateway

@@ -4,6 +4,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/text/characters.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/checks.hpp"
 
 #include <algorithm>
 
@@ -62,6 +63,17 @@ std::string proved_name(const crypto::certificate& peer,
   options.now = now;
   const bool proved = peer && crypto::verify_chain(peer, {}, anchors, options).ok();
   return proved ? peer.common_name() : std::string(audit::nobody);
+}
+
+bool may_still_take_effect(const error& why) {
+  return why.check == checks::cluster_outcome_unknown || why.code == errc::timeout;
+}
+
+audit_record ended_or_unknown(audit_record record, const result<void>& how) {
+  if (how || !may_still_take_effect(how.failure()))
+    return record.ended(how);
+  record.outcome = audit::unknown_outcome;
+  return record;
 }
 
 std::vector<http::header> headers_of(const on_behalf& whom) {

@@ -26,6 +26,12 @@ http::responder recorded(routed_request& r, const http::responder& respond,
 http::responder after_record(routed_request& r, const http::responder& respond,
                              const std::shared_ptr<audit::open_changes>& changes);
 
+/// Returns whether a change that has failed in this way may still take effect.
+bool may_still_take_effect(const error& why);
+
+/// Returns the record of a change with its outcome, which is unknown if it may still take effect.
+audit_record ended_or_unknown(audit_record record, const result<void>& how);
+
 /// The name in a client certificate that one of the anchors issued and that is valid now, whether
 /// or not it may do anything here; else audit::nobody.
 std::string proved_name(const crypto::certificate& peer,

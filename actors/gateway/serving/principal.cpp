@@ -1,6 +1,6 @@
 #include "actors/gateway/serving/principal.hpp"
 
-#include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/key_list.hpp"
 
 #include <algorithm>
 
@@ -26,7 +26,13 @@ result<void> check_issued(const crypto::certificate& peer,
 
 } // namespace
 
-known_peers::known_peers(std::vector<crypto::certificate> anchors) : anchors_(std::move(anchors)) {}
+known_peers::known_peers(std::vector<crypto::certificate> anchors, std::set<std::string> left_keys)
+    : anchors_(std::move(anchors)), left_keys_(std::move(left_keys)) {}
+
+bool known_peers::is_left(const crypto::certificate& peer, const config_snapshot& config) const {
+  return !left_keys_.empty() && left_keys_.contains(protocol::entry_for(peer).name) &&
+         protocol::listed_key(peer, config) == nullptr;
+}
 
 result<principal> known_peers::principal_of(const crypto::certificate& peer,
                                             const config_snapshot& config,
@@ -44,7 +50,8 @@ result<principal> known_peers::principal_of(const crypto::certificate& peer,
     return field_error(errc::forbidden, "client certificate",
                        "the certificate is ours, but its name has no access. Ask an administrator "
                        "for a new login token");
-  CUSTOS_CHECK(protocol::check_not_withdrawn(peer, config));
+  CUSTOS_CHECK(is_left(peer, config) ? protocol::check_not_withdrawn(peer, config)
+                                     : protocol::check_accepted(peer, config, now));
   return found->second;
 }
 

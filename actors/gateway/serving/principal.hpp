@@ -8,6 +8,7 @@
 
 #include <map>
 #include <mutex>
+#include <set>
 #include <vector>
 
 namespace custos::gateway {
@@ -16,7 +17,10 @@ namespace custos::gateway {
 /// whether a certificate is valid now and whose it is each time. Thread-safe.
 class known_peers {
 public:
-  explicit known_peers(std::vector<crypto::certificate> anchors);
+  /// `left_keys` names entries for the list of accepted keys that an offline command has left on
+  /// this node. They count even before the cluster has a majority to store them.
+  explicit known_peers(std::vector<crypto::certificate> anchors,
+                       std::set<std::string> left_keys = {});
 
   /// The principal whose certificate this is: issued for client authentication, valid now, CN a
   /// configured principal. Errors: errc::unauthenticated without a certificate, errc::forbidden
@@ -24,6 +28,8 @@ public:
   [[nodiscard]] result<principal> principal_of(const crypto::certificate& peer,
                                                const config_snapshot& config,
                                                crypto::unix_seconds now) const;
+  /// Returns whether the certificate's key is one of `left_keys`, and not on the list yet.
+  [[nodiscard]] bool is_left(const crypto::certificate& peer, const config_snapshot& config) const;
   /// When the certificates end that were shown here, by common name; of several the last.
   /// Withdrawn ones are left out.
   [[nodiscard]] std::map<std::string, crypto::unix_seconds>
@@ -39,6 +45,7 @@ private:
   void remember(const crypto::sha256_digest& id, const crypto::certificate& peer) const;
 
   std::vector<crypto::certificate> anchors_;
+  std::set<std::string> left_keys_;
   mutable std::mutex mutex_;
   mutable std::map<crypto::sha256_digest, validity> issued_; ///< by fingerprint
 };

@@ -34,6 +34,7 @@ struct routed_request {
   std::string principal; ///< who it is: CN of the certificate; "anonymous" on open routes
   std::shared_ptr<std::atomic<bool>> recorded_by_handler = {}; ///< of calls that change something
   std::function<void(const std::vector<audit_record>&)> describe_change = {}; ///< It may be empty.
+  bool is_locked = false; ///< The site requires a code for guarded calls, and the caller gave none.
 
   /// Whoever handles this puts it on the audit log, however it ends (call_record.hpp).
   void records_itself() const {
@@ -53,6 +54,7 @@ struct route {
   std::string summary; ///< one sentence, for the OpenAPI document
   route_handler handle;
   bool linearizable = false; ///< sees all that was acknowledged, unless the caller says "local"
+  bool is_question = false;  ///< It takes a body, but changes nothing that a crash could hide.
 
   /// True for requests that modify state.
   [[nodiscard]] bool changes() const {

@@ -81,13 +81,15 @@ export function BackupSteps(): VNode {
     setHasCoordinator(false);
     setConfirmed(false);
   }
-  const fetched = async (path: string, part: string): Promise<Blob> =>
-    (await send("POST", `${path}/backup?with-${part}=1`, { recipient })).blob();
+  async function fetched(path: string, ...parts: string[]): Promise<Blob> {
+    const query = parts.map((part) => `with-${part}=1`).join("&");
+    return (await send("POST", `${path}/backup?${query}`, { recipient })).blob();
+  }
   async function ofCluster(): Promise<Blob> {
     const providers = may("TrustedAdmin.ReadKMSTrust")
       ? await get<StoredProvider[]>(storedProvidersPath(authority))
       : [];
-    const file = await fetched(ourAuthorityPath(authority), "register");
+    const file = await fetched(ourAuthorityPath(authority), "register", "key-list");
     setCluster({ digest: await checkedDigest(file), providers });
     setConfirmed(false);
     return file;

@@ -185,8 +185,8 @@ void group_runner::publish(std::optional<error> failure) {
     const bool is_active = is_self ? next.tenure != nullptr : m.id == replica_->active_member();
     if (is_active && !is_self)
       next.active_url = m.entry.url;
-    next.status.coordinators.push_back(
-        {m.entry.name, m.entry.url, is_active, m.votes, m.answers, m.entry.key_id});
+    next.status.coordinators.push_back({m.entry.name, m.entry.url, is_active, m.votes, m.answers,
+                                        m.entry.key_id, m.entry.reads_sealed_factors});
     next.roster.push_back(m.entry);
   }
   next.status.uses_etcd = log.uses_store();
@@ -203,12 +203,14 @@ void group_runner::publish(std::optional<error> failure) {
     changed_();
 }
 
-result<std::vector<rocksdb::kv_entry>> group_runner::scan_db(const std::string& prefix) const {
-  const auto shared = shared_prefix_of("db");
-  CUSTOS_TRY(auto entries, store_->scan(shared + prefix));
-  for (auto& entry : entries)
-    entry.key.erase(0, shared.size());
-  return entries;
+result<void> group_runner::copy_entries(const char* store, const std::string& prefix,
+                                        rocksdb::kv_store& to) const {
+  const auto shared = shared_prefix_of(store);
+  CUSTOS_TRY(const auto entries, store_->scan(shared + prefix));
+  rocksdb::write_batch batch;
+  for (const auto& entry : entries)
+    batch.put(entry.key.substr(shared.size()), entry.value);
+  return batch.empty() ? result<void>() : to.write(batch);
 }
 
 result<void> group_runner::leave_etcd() {

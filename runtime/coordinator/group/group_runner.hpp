@@ -39,8 +39,10 @@ public:
   [[nodiscard]] result<std::optional<bytes>> read_from_tasks(const std::string& key) const {
     return store_->get(shared_prefix_of("tasks") + key);
   }
-  /// Returns the entries of the store "db" whose keys begin with `prefix`, from the same copy.
-  [[nodiscard]] result<std::vector<rocksdb::kv_entry>> scan_db(const std::string& prefix) const;
+  /// Writes the entries of the store "db" or "tasks" whose keys begin with `prefix` to `to`, from
+  /// the same copy.
+  result<void> copy_entries(const char* store, const std::string& prefix,
+                            rocksdb::kv_store& to) const;
   /// Begins to move the log out of etcd, even if etcd fails. It does not wait for the move.
   result<void> leave_etcd();
   /// Has the group record a new entry for this member.

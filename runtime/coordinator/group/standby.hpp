@@ -3,6 +3,7 @@
 
 #include "runtime/coordinator/coordinator_process.hpp"
 #include "runtime/coordinator/group/forwarder.hpp"
+#include "runtime/coordinator/group/group_runner.hpp"
 #include "runtime/server/metrics.hpp"
 
 namespace custos::runtime {
@@ -12,10 +13,11 @@ void add_group_metrics(std::vector<metric_sample>& out, const coordinator::group
 
 class standby {
 public:
-  /// `group` must outlive the standby. Errors name the option.
+  /// `group` and `runner` must outlive the standby. Errors name the option.
   static result<std::unique_ptr<standby>> start(const coordinator_options& options,
                                                 const coordinator_identities& identities,
-                                                const coordinator::coordinator_group& group);
+                                                const coordinator::coordinator_group& group,
+                                                const group_runner& runner);
   ~standby();
 
   /// The URL is empty while no coordinator is active. One thread at a time may call this.

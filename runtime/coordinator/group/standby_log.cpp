@@ -12,12 +12,8 @@ namespace {
 /// Reads only the clusters and the nodes, because the inventory may have very many hosts.
 result<std::vector<audit_keeper_address>> keepers_of_group(const group_runner& runner) {
   const auto part = rocksdb::make_memory_store();
-  const auto copy = [&](const std::string& prefix) -> result<void> {
-    CUSTOS_TRY(const auto entries, runner.scan_db(prefix));
-    rocksdb::write_batch batch;
-    for (const auto& entry : entries)
-      batch.put(entry.key, entry.value);
-    return batch.empty() ? result<void>() : part->write(batch);
+  const auto copy = [&](const std::string& prefix) {
+    return runner.copy_entries("db", prefix, *part);
   };
   CUSTOS_CHECK(copy("cluster/"));
   CUSTOS_TRY(const auto clusters, coordinator::inventory::open(part));

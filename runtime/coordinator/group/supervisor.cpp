@@ -113,6 +113,7 @@ result<void> supervisor::load_keys() {
   CUSTOS_TRY(own_, own_roster_entry(options_));
   own_.key_id = protocol::key_id_of(identities_.client_certificate);
   own_.accepts_notes = true;
+  own_.reads_sealed_factors = true;
   advertised_ = own_;
   rekey_.emplace(cluster::pending_keys(options_.data_dir, vault_));
   return {};
@@ -340,7 +341,7 @@ result<void> supervisor::follow_group() {
   if (active_)
     return {};
   if (!standby_) {
-    CUSTOS_TRY(standby_, standby::start(options_, identities_, *this));
+    CUSTOS_TRY(standby_, standby::start(options_, identities_, *this, *runner_));
   }
   const bool takes_notes = std::ranges::any_of(view.roster, [&view](const auto& one) {
     return one.url == view.active_url && one.accepts_notes;
@@ -354,7 +355,7 @@ result<void> supervisor::follow_group() {
 coordinator::group_status supervisor::status() const {
   if (runner_)
     return runner_->view().status;
-  return {{{own_.name, own_.url, true, true, true, own_.key_id}}, false, {}};
+  return {{{own_.name, own_.url, true, true, true, own_.key_id, true}}, false, {}};
 }
 
 /// Begins the conversion into a group, and returns the error for the caller that needs it.

@@ -36,6 +36,12 @@ result<void> install_shared_key(const coordinator_options& options, const cluste
                                 const protocol::shared_key& shared, const crypto::key& own) {
   CUSTOS_TRY(const auto der, jose::decrypt_ecdh_es_a256kw(own, shared.key));
   CUSTOS_TRY(const auto key, crypto::private_key_from_pkcs8(der.reveal_secret()));
+  if (shared.name == "principal") {
+    const std::filesystem::path data_dir = options.data_dir;
+    CUSTOS_TRY(const auto before, vault.read(data_dir / "principal.key"));
+    if (!before.same_public(key)) // An interrupted installation may have replaced it already.
+      CUSTOS_CHECK(vault.write(data_dir / former_signing_key_name, before));
+  }
   if (shared.name == "coordinator" || shared.name == "principal")
     return store_shared_identity(options, vault, shared.name, {shared.certificate, key});
   if (shared.name != "group" || !belongs_to_group(options.data_dir))

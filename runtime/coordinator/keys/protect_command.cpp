@@ -20,7 +20,8 @@ read_key_files(const coordinator_options& options, const cluster::key_vault& vau
   const std::filesystem::path data_dir = options.data_dir;
   CUSTOS_TRY(auto all, cluster::pending_keys(data_dir).files());
   all.emplace_back(options.client_key);
-  for (const auto* const name : {"coordinator.key", "principal.key", cluster::rekeyed_key_name})
+  for (const auto* const name :
+       {"coordinator.key", "principal.key", former_signing_key_name, cluster::rekeyed_key_name})
     if (std::error_code unreadable; std::filesystem::exists(data_dir / name, unreadable))
       all.push_back(data_dir / name);
   std::map<std::filesystem::path, crypto::key> out;

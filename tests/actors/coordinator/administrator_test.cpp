@@ -135,8 +135,11 @@ TEST_F(administrator_test, tell_nodes_who_asked) {
   ASSERT_FALSE(audit.empty());
   EXPECT_EQ(audit.back().action, "custos:Administrators.create");
   EXPECT_EQ(audit.back().object, "ann");
-  EXPECT_EQ(audit.back().detail, "task " + value("Custos-Task") +
-                                     R"( {"changes":{"role":{"from":null,"to":"auditor"}}})");
+  const auto details = audit::config_change_of(audit.back().detail);
+  EXPECT_EQ(details.task, value("Custos-Task"));
+  ASSERT_EQ(details.members.size(), 2U);
+  EXPECT_EQ(details.members.front().to, "auditor");
+  EXPECT_EQ(details.members.back().member, "key_id");
 }
 
 } // namespace custos::test

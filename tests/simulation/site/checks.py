@@ -92,6 +92,16 @@ def check_credentials(w):
                     w.complain("a valid credential is refused", f"{name} on port {port}: {answer.text}")
 
 
+def check_passwords(w):
+    """Tries the valid passwords, and as many of the newest withdrawn ones as cause no delay for a user."""
+    passwords = {name: is_valid for name, is_valid in w.config.credentials.items()
+                 if name in w.callers and w.callers[name].user}
+    for name in [*filter(passwords.get, passwords), *[one for one in passwords if not passwords[one]][-3:]]:
+        if bool(answer := w.callers[name].log_in(w.server)) != passwords[name]:
+            raise Violation("a withdrawn credential works" if answer else "a valid credential is refused",
+                            f"the password {name}: {answer.text}")
+
+
 def open_keys(w):
     """Returns the machines that must be able to open keys, with their names and these keys."""
     return [(name, w.config.name_of(w.model.machines[name].tpm), key) for name in w.running()
@@ -116,7 +126,8 @@ def check_warnings(w, before, was_strict):
 
 
 def check_audit_log(w):
-    for line in w.servers.new_records():
+    w.node_records = w.servers.new_records()
+    for line in w.node_records:
         if found := RELEASE.search(line):
             w.releases[found[1].decode()] -= 1
     if missing := +w.releases:

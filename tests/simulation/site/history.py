@@ -13,6 +13,7 @@ import traceback
 
 import checks
 from machines import command
+from recorded import check_records
 from rig.callers import COORDINATOR_PORT, NODE_PORT
 from rig.agents import Agent
 from rig.servers import COORDINATOR_LOG
@@ -123,7 +124,8 @@ def run(order):
             if len(lines) % STEPS_BETWEEN_REPORTS == 0:
                 checks.check_commands(w)
             if order["lists_routes"]:
-                records = map(json.loads, w.servers.new_records(COORDINATOR_LOG))
+                records = list(map(json.loads, w.servers.new_records(COORDINATOR_LOG)))
+                check_records(w, records, map(json.loads, w.node_records), pathlib.Path(order["checked"]))
                 actions.update(one["action"] for one in records if one["outcome"] == "ok")
             collect()
             if time.time() > order["deadline"] or any(one.kind == order["stop_at"] for one in w.findings):

@@ -3,12 +3,15 @@
 ctest; --binaries is the folder of the programs."""
 
 import concurrent.futures
+import os
 import sys
+import tempfile
 import unittest
 
 import machines
 from history import STEPS
 from planted import planted_sources
+from recorded import NO_CHANGE
 from release.interface import flags
 from runner import HERE, Runner, read_history, shrink
 from stack import test_arguments
@@ -51,9 +54,10 @@ class Histories(SiteTest):
     @classmethod
     def setUpClass(cls):
         files = sorted(HERE.glob("histories/*.txt"), key=lambda file: -file.stat().st_size)
-        with concurrent.futures.ThreadPoolExecutor(3) as threads:
+        with tempfile.TemporaryDirectory() as checked, concurrent.futures.ThreadPoolExecutor(3) as threads:
             cls.outcomes = dict(zip(files, threads.map(
-                lambda file: cls.runner.run(read_history(file), lists_routes=True), files)))
+                lambda file: cls.runner.run(read_history(file), lists_routes=True, checked=checked), files)))
+            cls.checked = set(os.listdir(checked))
 
     def used(self, what):
         return {one for outcome in self.outcomes.values() for one in outcome[what]}
@@ -72,6 +76,10 @@ class Histories(SiteTest):
                      if count}
         # An upgrade needs the build of a release, which release-check makes.
         self.assertSetEqual(set(STEPS) - effective, {"upgrade"})
+
+    def test_every_kind_of_change_was_found_in_the_changes_and_the_report(self):
+        self.assertSetEqual({one for one in self.used("actions") if not NO_CHANGE.match(one)} - self.checked,
+                            set())
 
     def test_every_command_is_used_or_listed(self):
         commands = [name for name in flags(self.runner.binaries) if " " in name]

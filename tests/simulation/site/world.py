@@ -66,6 +66,7 @@ class Kept:
     last_change: int = 0
     rekeys: int = 0
     restored: bool = False
+    has_open_list: bool = False  # Keys that the site does not know may get in.
     lost_records: bool = False  # An audit log was lost or rolled back, which the report may show.
     needs_a_backup: bool = False  # Restored primary keys are not confirmed.
     stolen_primaries: set = dataclasses.field(default_factory=set)  # Those that a rekey has yet to delete.
@@ -89,11 +90,12 @@ class World:
         self.callers = {OPERATOR: Caller(home=self.folder / ".config")}
         self.actor, self.uses_api = OPERATOR, False
         self.is_choosing = False  # A replay may also take steps that a seed would not choose.
-        self.kept = Kept()
+        self.kept = Kept(has_open_list=is_earlier)
         self.changes = {}  # The number of a change -> the configuration before and after it, and its right.
         self.transcript, self.commands = [], set()
         self.answers = []  # The commands of the current step, with their answers.
         self.releases = collections.Counter()  # Releases of keys that the audit logs have not shown yet.
+        self.node_records = []  # The lines that the last step has added to the logs of nodes.
         self.findings = []
 
     @property

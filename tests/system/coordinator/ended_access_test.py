@@ -2,12 +2,11 @@
 """Logins, tokens and codes stop working wherever the rights behind them have ended."""
 
 import base64
-import hmac
 import json
 import time
 
 from ports import free_ports
-from small_site import SmallSite, main
+from small_site import SmallSite, code_of, main
 from stack import wait_for
 
 PASSWORD = "twelve bytes and more"
@@ -41,7 +40,8 @@ class EndedAccess(SmallSite):
         self.call(self.coordinator, roles, {"roles": ["Auditor"]})
         self.assertIn("has lost the right", self.use_invitation(first).stderr)
         self.call(self.coordinator, roles, {"roles": ["TrustedAdmin"]})
-        self.stack.custos("user", "set-password", "bob", "--password-file", file)
+        self.assertIn("custos join-token revoke", self.stack.custos(
+            "user", "set-password", "bob", "--password-file", file, check=False).stderr)
         self.assertEqual(self.use_invitation(second).returncode, 0, "a script may change the password")
 
     def test_a_token_for_a_node_needs_an_administrator(self):
@@ -82,20 +82,22 @@ class EndedAccess(SmallSite):
         def statuses(person):
             return [self.call(port, "GET /metrics", person=person)[0] for port in (node_ops, coordinator_ops)]
         self.assertEqual(statuses(ann), [200, 200])
+        s.custos("cluster", "certificate", "--name", "ann", "--role", "auditor", "--node", node["url"],
+                 "--out-dir", self.folder / "second")
+        keys = next(one["keys"] for one in s.custos_json("admin", "list") if one["name"] == "ann")
+        s.custos("admin", "remove", "ann", "--key-id",
+                 next(key["id"] for key in keys if "last_used" not in key))
+        self.assertEqual((statuses(ann), statuses(self.folder / "second/ann")), ([200, 200], [403, 403]))
         s.custos("admin", "remove", "ann")
         self.assertEqual((statuses(ann), statuses(None)), ([403, 403], [200, 200]))
 
     def test_the_code_that_confirms_a_second_factor_does_not_log_in(self):
         self.add_user("bob", "Auditor")
-        secret, step = b"12345678901234567890", int(time.time()) // 30
-
-        def code(at):
-            mac = hmac.digest(secret, at.to_bytes(8, "big"), "sha1")
-            return f"{(int.from_bytes(mac[mac[-1] & 15:][:4], 'big') & 0x7FFFFFFF) % 10**6:06}"
+        secret, step = base64.b32encode(b"12345678901234567890").decode(), int(time.time()) // 30
         status, text = self.call(self.coordinator, "PUT /api/custos/v1/users/bob/second-factor",
-                                 {"secret": base64.b32encode(secret).decode(), "code": code(step)})
+                                 {"secret": secret, "code": code_of(secret, step)})
         self.assertLess(status, 300, text)
-        self.assertEqual([self.log_in("bob", code(at))[0] for at in (step, step + 1)], [401, 201])
+        self.assertEqual([self.log_in("bob", code_of(secret, at))[0] for at in (step, step + 1)], [401, 201])
 
 
 if __name__ == "__main__":

@@ -84,6 +84,34 @@ systemctl restart custos-host""")
         for server in ("n1", "n2"):
             self.run_on(server, CALL_NODE)
 
+    def test_an_upgraded_site_collects_its_keys_and_closes_the_list(self):
+        self.upgrade_recorded_site(servers=("n1", "n2"))
+        self.wait_success(LAPTOP, f"custos cluster remove n3 --node {node_url('n1')}")
+        self.wait_success(LAPTOP, "custos coordinator remove n3")
+        self.wait_result(LAPTOP, "custos status", lambda done: "custos admin close-list" in done.stdout)
+        self.assertIn("no key of admin", self.run_on(LAPTOP, "custos admin close-list").stderr)
+        self.assertNotIn("close-list", self.run_on(LAPTOP, "custos status", check=False).stdout)
+        keys = {one["name"]: one["keys"] for one in self.site.custos("admin list")}
+        self.assertEqual(sorted(key["server"] for key in keys["coordinator"]), ["n1", "n2"])
+        self.assert_denied("n3", CALL_NODE, "not on the site's list")
+        for words in ("admin list", NODE_STATUS):
+            self.assert_denied("n1", f"custos {words}", "not on the site's list")
+        self.run_on("n1", f"{CALL_NODE}; mv .config old; custos login "
+                          f"{self.run_on(LAPTOP, 'custos admin token admin').stdout}")
+        self.run_on("n1", f"custos admin list; custos {NODE_STATUS}")
+
+    def test_a_recovery_ends_the_keys_of_the_lost_servers(self):
+        self.set_up_new_site()
+        self.run_on("n3", "custos login --local")
+        self.site.systemctl("stop", ["n1", "n3"])
+        self.assertRegex(self.run_on("n2", "custos recover --yes").stderr,
+                         "a login of admin was stored on n1.*custos admin remove admin --key-id")
+        survivor = f"cluster status --node {node_url('n2')}"
+        self.assert_denied("n3", f"custos {survivor}", "no access")
+        self.assertEqual({one["name"]: [key.get("server") for key in one["keys"]]
+                          for one in self.site.custos("admin list", "n2")},
+                         {"admin": ["n1"], "coordinator": ["n2"], "operator": [None], "root-on-n2": ["n2"]})
+
     def test_root_logs_in_after_every_administrator_is_gone(self):
         self.upgrade()
         self.run_on("n2", "custos login --local; mv .config first")

@@ -4,12 +4,14 @@ import dataclasses
 import re
 import shutil
 
+from checks import check_passwords
 from machines import command
 from model import Config, update
+from release.released_site import SERVERS
 from steps.membership import end_token
 from steps.providers import native, use_newest_primaries
 from steps.registry import each, step, when
-from steps.servers import is_healthy, keep_credential, recover_on_n1
+from steps.servers import is_healthy, keep_credential, recover_on_n1, steal_keys
 from world import OPERATOR, Violation
 
 EARLIER_BACKUPS_MAX = 9
@@ -23,6 +25,7 @@ class Backup:
     secret: str  # The options that open it.
     config: Config
     registered: set[str]  # The keys that were in the register.
+    has_open_list: bool
 
 
 def _new_folder(w):
@@ -41,7 +44,7 @@ def _keep(w, folder, secret):
     file = max((w.folder / folder).glob("*-cluster.custos-backup")).relative_to(w.folder)
     registered = {name for name, key in w.files.items() if not key.was_forgotten}
     w.kept.earlier_backups = [*filter(None, [w.kept.backup]), *w.kept.earlier_backups][:EARLIER_BACKUPS_MAX]
-    w.kept.backup = Backup(folder, file, secret, w.config.copy(), registered)
+    w.kept.backup = Backup(folder, file, secret, w.config.copy(), registered, w.kept.has_open_list)
     w.kept.needs_a_backup = False
     use_newest_primaries(w)
     return w.kept.backup
@@ -92,17 +95,28 @@ def restore_earlier(w, back):
     return restore(w)
 
 
+def _restore_credentials(w, backup):
+    """Only those work that the backup knows, and none that a server had. An open list promises less."""
+    w.kept.has_open_list = backup.has_open_list
+    for name, caller in w.callers.items():
+        is_of_server = name.split("#")[0].removeprefix("root-on-") in SERVERS
+        if name != OPERATOR and (is_of_server or name not in w.config.credentials):
+            w.config.credentials[name] = None if backup.has_open_list and caller.pair else False
+
+
 @step(0.3, lambda w: when(_can_restore(w)))
 def restore(w):
     """All servers are destroyed. The restore undoes every change after the backup."""
     backup = w.kept.backup
     w.note("all servers are destroyed, and a new n1 gets the backup")
     for name in w.model.servers:
+        steal_keys(w, name, False)
         w.servers.destroy(name)
     home = w.servers.add("n1").home
     for folder in backup.folder, "secrets":
         shutil.copytree(folder, home / folder)
     w.model.servers, w.model.config = ["n1"], backup.config.copy()
+    _restore_credentials(w, backup)
     w.config.forgotten.clear()
     w.config.forgotten_names.clear()
     for name, file in w.files.items():
@@ -117,6 +131,7 @@ def restore(w):
     w.settle()
     for name in w.running():  # A node trusts a token from a configuration that it lacks for up to a minute.
         w.power_on(name)
+    check_passwords(w)
     return True
 
 

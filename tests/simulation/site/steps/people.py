@@ -1,5 +1,8 @@
 """Administrators with certificates, and users with passwords."""
 
+import hashlib
+import subprocess
+
 from release.released_site import node_url
 from rig.callers import NODE_PORT, Caller
 from steps.membership import end_token
@@ -87,6 +90,27 @@ def remove_administrator(w):
     del w.config.people[ADMINISTRATOR]
     withdraw(w, ADMINISTRATOR)
     end_token(w, ADMINISTRATOR)
+    return True
+
+
+@step(0.4, lambda w: when(_certificate(w) and not w.model.fault and not w.is_earlier))
+def remove_key(w):
+    """Ann's other certificates and her password stay."""
+    name = _certificate(w)
+    key = subprocess.run(["openssl", "pkey", "-in", w.callers[name].pair[1], "-pubout", "-outform", "DER"],
+                         capture_output=True, check=True).stdout
+    w.custos(f"admin remove {ADMINISTRATOR} --key-id {hashlib.sha256(key).hexdigest()}", must=True)
+    w.config.credentials[name] = False
+    end_token(w, ADMINISTRATOR)
+    return True
+
+
+@step(0.3, lambda w: when(not w.model.fault and not w.is_earlier))
+def close_list(w):
+    """The checks have used every key, so none that works is lost."""
+    w.custos("admin policy --open-list", must=True)
+    w.custos("admin close-list", must=True)
+    w.kept.has_open_list = False
     return True
 
 

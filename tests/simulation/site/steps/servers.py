@@ -8,7 +8,7 @@ from machines import DOMAIN
 from release.released_site import SERVERS, node_url
 from rig.callers import API, Caller
 from steps.membership import end_token
-from steps.people import add_credential
+from steps.people import add_credential, withdraw
 from steps.providers import use_newest_primaries
 from steps.registry import each, step, when
 from world import Violation
@@ -27,10 +27,24 @@ def keep_credential(w, owner, pair, is_valid=False):
     add_credential(w, owner, Caller(pair=[shutil.copy(file, folder) for file in pair]), is_valid)
 
 
-def lose(w, name, is_valid=False):
+def steal_keys(w, name, is_valid):
     w.note(f"{name} is stolen")
     keep_credential(w, name, [w.servers.machines[name].root / f"etc/custos/coordinator.{end}"
                               for end in ("crt", "key")], is_valid)
+    withdraw(w, f"root-on-{name}")
+
+
+@step(0.3, lambda w: each(w.model.servers) if is_healthy(w) and not w.is_earlier else [])
+def log_in_on_server(w, name):
+    """The login replaces the last one of that server, and ends with the server."""
+    w.on_server(name, "rm -rf local; XDG_CONFIG_HOME=$PWD/local custos login --local")
+    withdraw(w, f"root-on-{name}")
+    keep_credential(w, f"root-on-{name}", Caller(home=w.servers.machines[name].home / "local").pair, True)
+    return True
+
+
+def lose(w, name, is_valid=False):
+    steal_keys(w, name, is_valid)
     w.servers.destroy(name)
     w.model.servers.remove(name)
     w.kept.failed_nights.discard(name)
@@ -51,7 +65,7 @@ def add_servers(w):
 
 def recover_on_n1(w):
     for name in w.model.servers[1:]:
-        lose(w, name, is_valid=None)  # `recover` asks for a rekey, and only that withdraws their keys.
+        lose(w, name, is_valid=None if w.kept.has_open_list else False)
     w.on_server("n1", "custos recover --yes")
     w.settle()
     return True

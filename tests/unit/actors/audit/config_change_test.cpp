@@ -21,9 +21,8 @@ std::string told(const std::string& before, const std::string& after) {
 } // namespace
 
 TEST(appended_changes, form_one_object_and_earlier_records_with_several_are_read) {
-  std::string detail = "task 1f:prod";
-  append_change(detail, "uses", nullptr, 2);
-  append_change(detail, "hosts", nullptr, "{web}");
+  const auto detail =
+      record_details{"task 1f:prod"}.add("uses", nullptr, 2).add("hosts", nullptr, "{web}").text();
   EXPECT_EQ(detail, R"(task 1f:prod {"changes":{"uses":{"from":null,"to":2},)"
                     R"("hosts":{"from":null,"to":"{web}"}}})");
   const auto earlier = config_change_of(R"({"changes":{"a":{"from":1,"to":2}}} )"
@@ -83,20 +82,33 @@ TEST(config_changes, are_read_back_as_they_were_written) {
 }
 
 TEST(config_changes, follow_the_task_in_a_record_of_the_coordinator) {
-  std::string detail = "task 1f:prod";
-  append_changes(detail, {{"url", "https://a", "https://b"}, {"same", 1, 1}});
+  const auto detail = record_details{"task 1f:prod"}
+                          .add({{"url", "https://a", "https://b"}, {"same", 1, 1}})
+                          .text();
   EXPECT_EQ(detail, R"(task 1f:prod {"changes":{"url":{"from":"https://a","to":"https://b"}}})");
   EXPECT_EQ(config_change_of(detail).task, "1f:prod");
   EXPECT_EQ(config_change_of(detail).members.at(0).to, "https://b");
   EXPECT_EQ(config_change_of("task 1f:prod").task, "1f:prod");
 }
 
+TEST(config_changes, take_no_values_from_a_note) {
+  const std::string forged = R"(a boot {"for":"bob","changes":{"role":{"from":1,"to":2}}})";
+  EXPECT_TRUE(config_change_of(record_details{forged}.text()).on_behalf_of.empty());
+  for (const auto& note : {forged, forged + std::string(detail_bytes_max, '{')}) {
+    const auto detail = record_details{note, {0, "ann"}}.add("url", nullptr, "https://a").text();
+    EXPECT_LE(detail.size(), detail_bytes_max);
+    const auto read = config_change_of(detail);
+    EXPECT_EQ(read.on_behalf_of, "ann");
+    ASSERT_EQ(read.members.size(), 1U);
+    EXPECT_EQ(read.members.front().member, "url");
+  }
+}
+
 TEST(config_changes, cannot_hide_a_role_among_long_names) {
   const bj::array before(16, bj::string(128, 'r'));
   auto after = before;
   after.back() = "TrustedAdmin";
-  std::string detail;
-  append_change(detail, "roles", before, after);
+  const auto detail = record_details().add("roles", before, after).text();
   EXPECT_LE(detail.size(), detail_bytes_max);
   EXPECT_EQ(config_change_of(detail).members.at(0).to.at(15), "TrustedAdmin");
 }

@@ -151,7 +151,7 @@ struct fake_keys : key_holder {
     services.tokens.emplace_back(life_s, url);
     return std::string("token-1");
   }
-  async<std::string> issue_certificate(std::string csr, std::string name) override {
+  async<std::string> issue_certificate(std::string csr, std::string name, std::string) override {
     services.csrs.emplace_back(csr, name);
     co_return std::string("PEM");
   }
@@ -211,7 +211,7 @@ protected:
     p.cluster = &cluster;
     p.keys = &keys;
     p.hosts = services.hosts;
-    p.make_backup = [this](crypto::key recipient, bool) {
+    p.make_backup = [this](crypto::key recipient, backup_parts) {
       return services.backups.call(std::move(recipient));
     };
     p.finish_rekey = []() -> async<> {
@@ -226,7 +226,10 @@ protected:
     };
     p.issuer = "https://ta.example";
     p.ca_pem = "CA PEM";
-    p.take_written = [this](std::uint64_t) { return services.written; };
+    p.take_written = [this](std::uint64_t, object_kind, const std::string& name) {
+      const auto found = std::ranges::find(services.written, name, &written_object::name);
+      return found == services.written.end() ? std::nullopt : std::optional(*found);
+    };
     p.audit = [this](audit_record r) { services.audit.push_back(std::move(r)); };
     p.audit_log.records = [this](audit::record_query query, const callback<std::string>& done) {
       services.audit_queries.push_back(audit::text_of(query));
