@@ -25,11 +25,13 @@ def _shown(record, rows, related):
 
 def check_records(w, at_coordinator, at_nodes, checked):
     """Checks the records whose action has no file in the folder `checked` yet, and adds that file."""
+    if w.kept.lost_records:  # A coordinator's new record is there, but those of a node may be gone.
+        at_nodes = ()
     made = [*(one for one in at_coordinator if not NO_CHANGE.match(one["action"])),
             *(one for one in at_nodes if NODE_CHANGE.match(one["action"]))]
     made = [one for one in made if one["outcome"] == "ok"]
     due = {one["action"]: one for one in made if not (checked / one["action"]).exists()}
-    if not due or w.model.fault or w.kept.lost_records:
+    if not due or w.model.fault:
         return
     changes = w.look("--json audit changes --since 2000-01-01").json
     report = w.look("report --format json").json["changes"]
