@@ -142,7 +142,13 @@ private:
   }
 
   [[nodiscard]] replica_identity identity_of(const stored_replica& found) const {
-    return {found.self, deps_.node, found.introduction, deps_.incarnation, deps_.program_version};
+    return {found.self,
+            deps_.node,
+            found.introduction,
+            deps_.incarnation,
+            deps_.program_version,
+            cluster_version_newest,
+            found.seen};
   }
 
   template <class T>

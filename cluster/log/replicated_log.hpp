@@ -40,6 +40,7 @@ public:
 
   // raft::core describes these functions. With a store, every member may propose and read.
   void set_pre_vote(bool on);
+  void set_vote_floor(raft::log_end floor) { core_.set_vote_floor(floor); }
   void set_election_ms(raft::milliseconds timeout) { core_.set_election_ms(timeout); }
   void tick(raft::milliseconds now);
   void receive(raft::milliseconds now, raft::replica_id from, raft::message m);

@@ -63,7 +63,8 @@ void core::tick(milliseconds now) {
 /// A voter; and one whose removal is not known to be committed: others may lack it, and need the
 /// vote of one who has it [O 4.2.2].
 bool core::may_campaign() const {
-  if (log_.last_index() < announced_commit_)
+  if (log_.last_index() < announced_commit_ ||
+      log_end{log_.last_term(), log_.last_index()} < vote_floor_)
     return false;
   if (is_voter(*log_.members(), self_))
     return true;
@@ -118,13 +119,15 @@ void core::ask_voters(Request ask) {
 template <class Request>
 bool core::has_whole_log(const Request& of) const {
   // A voter that has lost entries cannot protect them by comparing with its own log.
-  if (of.last_index < announced_commit_)
+  if (of.last_index < announced_commit_ || log_end{of.last_term, of.last_index} < vote_floor_)
     return false;
   return of.last_term > log_.last_term() ||
          (of.last_term == log_.last_term() && of.last_index >= log_.last_index());
 }
 
 bool core::has_majority_of_votes() const {
+  if (log_end{log_.last_term(), log_.last_index()} < vote_floor_) // It may have risen meanwhile.
+    return false;
   const auto& members = *log_.members();
   const auto votes = static_cast<std::size_t>(std::count_if(
       votes_.begin(), votes_.end(), [&](replica_id id) { return is_voter(members, id); }));

@@ -135,6 +135,8 @@ public:
   /// Whether to ask for votes only when a majority says that it would give them. Without that, a
   /// voter that was stopped for a while deposes a good leader. Voters may differ in it.
   void set_pre_vote(bool on) { pre_vote_ = on; }
+  /// This replica votes for no log that ends before `floor`, its own included.
+  void set_vote_floor(log_end floor) { vote_floor_ = floor; }
   /// Replaces options::election_ms. A different value restarts the election timer.
   void set_election_ms(milliseconds timeout);
   /// Often: a tenth of a heartbeat is not too often.
@@ -271,6 +273,7 @@ private:
   log_index commit_ = 0;
   /// The highest commit index that a leader has announced. No shorter log may lead.
   log_index announced_commit_ = 0;
+  log_end vote_floor_;
   log_index delivered_ = 0;
   raft::role role_ = raft::role::follower;
   replica_id leader_ = 0;

@@ -5,6 +5,7 @@
 #include "messages/bytes.hpp"
 
 #include <algorithm>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -21,6 +22,13 @@ using term_number = std::uint64_t;
 using log_index = std::uint64_t;
 /// Of a clock that does not go back.
 using milliseconds = std::uint64_t;
+
+/// The last entry of a log. Of two logs, the one with the greater end is more up to date [O 3.6.1].
+struct log_end {
+  term_number term = 0;
+  log_index index = 0;
+  friend auto operator<=>(const log_end&, const log_end&) = default;
+};
 
 using bytes_ptr = std::shared_ptr<const bytes>;
 

@@ -67,6 +67,10 @@ void parts(auto& v, like<applied_parcel> auto& p) {
   v(p.from, p.applied);
 }
 
+void parts(auto& v, like<memory_parcel> auto& p) {
+  v(p.from, p.seen, p.end.term, p.end.index);
+}
+
 result<std::optional<parcel>> read_parcel(byte_view octets) {
   octet_reader in(octets);
   std::uint8_t kind = 0;

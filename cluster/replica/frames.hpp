@@ -82,9 +82,18 @@ struct applied_parcel {
   raft::log_index applied = 0;
 };
 
+/// Before each pulse and each message about votes: what rollback_watch needs. Releases up to
+/// 8cfeb8a1 never send it, and drop it.
+struct memory_parcel {
+  raft::replica_id from = 0;
+  raft::log_index seen = 0; ///< The last entry that the recipient is known to have applied.
+  raft::log_end end;        ///< That of the sender's log.
+};
+
 /// The places are numbers that travel: append only.
-using parcel = std::variant<raft_parcel, proposal_parcel, question_parcel, answer_parcel,
-                            pulse_parcel, members_parcel, report_parcel, applied_parcel>;
+using parcel =
+    std::variant<raft_parcel, proposal_parcel, question_parcel, answer_parcel, pulse_parcel,
+                 members_parcel, report_parcel, applied_parcel, memory_parcel>;
 
 /// The parcel, cut into frames of at most `frame_bytes_max` octets.
 std::vector<bytes> to_frames(const parcel& p, std::size_t frame_bytes_max);

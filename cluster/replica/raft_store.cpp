@@ -13,6 +13,7 @@ constexpr std::string_view self_key = "raft/self";
 constexpr std::string_view introduction_key = "raft/introduction";
 constexpr std::string_view state_key = "raft/state";
 constexpr std::string_view base_key = "raft/base";
+constexpr std::string_view seen_key = "raft/seen";
 constexpr std::string_view anchor_key = "raft/anchor";
 constexpr std::string_view entry_prefix = "raft/entry/";
 constexpr std::string_view out_of_service_key = "raft/out-of-service";
@@ -58,6 +59,23 @@ void put_numbers(rocksdb::write_batch& batch, std::string_view key,
   batch.put(std::string(key), out.take());
 }
 
+result<void> load_seen_positions(const rocksdb::kv_store& store, applied_by_member& out) {
+  CUSTOS_TRY(const auto value, store.get(seen_key));
+  if (!value)
+    return {};
+  octet_reader in(*value);
+  std::uint8_t version = 0;
+  in(version);
+  while (in.status() && in.left() > 0) {
+    raft::replica_id id = 0;
+    in(id);
+    in(out[id]);
+  }
+  return version == record_version && in.finish()
+             ? result<void>()
+             : damaged(seen_key, "expected the positions of members");
+}
+
 result<void> load_entries(const rocksdb::kv_store& store, stored_replica& out) {
   CUSTOS_TRY(const auto found, store.scan(entry_prefix));
   auto term = out.base.term;
@@ -98,7 +116,18 @@ result<stored_replica> load_replica(const rocksdb::kv_store& store) {
   CUSTOS_TRY(const auto anchor, store.get(anchor_key));
   out.anchor = anchor.value_or(bytes());
   CUSTOS_CHECK(load_entries(store, out));
+  CUSTOS_CHECK(load_seen_positions(store, out.seen));
   return out;
+}
+
+void add_seen_positions(rocksdb::write_batch& batch, const applied_by_member& seen) {
+  if (seen.empty())
+    return;
+  octet_writer out;
+  out(record_version);
+  for (const auto& [id, applied] : seen)
+    out(id, applied);
+  batch.put(std::string(seen_key), out.take());
 }
 
 void add_first_replica(rocksdb::write_batch& batch, const std::string& info) {

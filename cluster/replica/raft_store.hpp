@@ -7,12 +7,14 @@
 //   raft/base              what lies before the log
 //   raft/entry/INDEX       one entry; 16 hexadecimal digits
 //   raft/anchor            where the log ends in etcd (cluster/log/sealed_log.hpp)
+//   raft/seen              version(1), then id(8) || applied(8) for each other member
 //   raft/out-of-service    why this replica took itself out; it must not come back as it is
 //
 // Thread rule: as a value; blocking.
 
 #include "adapters/rocksdb/kv_store.hpp"
 #include "cluster/raft/core.hpp"
+#include "cluster/replica/rollback_watch.hpp"
 
 #include <optional>
 #include <string>
@@ -27,6 +29,7 @@ struct stored_replica {
   raft::log_base base{0, 0, std::make_shared<const raft::membership>(), 0};
   std::vector<raft::entry> entries;
   bytes anchor = {};
+  applied_by_member seen = {};
 
   /// Returns the log as the core takes it, for a state machine that is at `applied`.
   [[nodiscard]] raft::recovered_state recovered(raft::log_index applied) const {
@@ -37,6 +40,9 @@ struct stored_replica {
 /// errc::not_found: no replica was ever made here. errc::corrupted names what does not fit: an
 /// entry missing in the middle, terms that fall, or a replica that took itself out of service.
 result<stored_replica> load_replica(const rocksdb::kv_store& store);
+
+/// Adds how far the other members have got, unless nothing is known of any.
+void add_seen_positions(rocksdb::write_batch& batch, const applied_by_member& seen);
 
 /// A replica that is the first of a cluster: it votes alone.
 void add_first_replica(rocksdb::write_batch& batch, const std::string& info);

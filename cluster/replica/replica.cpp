@@ -2,6 +2,7 @@
 
 #include "cluster/config/config_storage.hpp"
 #include "cluster/link/limits.hpp"
+#include "cluster/replica/raft_store.hpp"
 #include "cluster/replica/wire.hpp"
 
 #include <boost/endian/conversion.hpp>
@@ -47,6 +48,13 @@ raft::membership with_latest(const raft::membership& committed, const raft::memb
       out.push_back(m);
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
   return out;
+}
+
+bool is_about_votes(const raft::message& m) {
+  return std::holds_alternative<raft::vote_request>(m) ||
+         std::holds_alternative<raft::vote_response>(m) ||
+         std::holds_alternative<raft::pre_vote_request>(m) ||
+         std::holds_alternative<raft::pre_vote_response>(m);
 }
 
 } // namespace
@@ -120,6 +128,14 @@ void replica::handle(const std::string& peer, const raft_parcel& p) {
     return;
   if (auto m = decode_message(p.message))
     core_.receive(now_, p.from, *std::move(m));
+}
+
+void replica::handle(const std::string& peer, const memory_parcel& p) {
+  if (view_of(p.from, peer) == nullptr || core_.uses_store())
+    return;
+  rollbacks_.take_report(p.from, p.from == core_.live_leader(), p.seen, p.end,
+                         core_.log().last_index());
+  core_.set_vote_floor(rollbacks_.vote_floor(*core_.log().members(), identity_.self));
 }
 
 void replica::handle(const std::string&, const proposal_parcel& p) {
@@ -217,8 +233,11 @@ void replica::pump() {
       proposed_.clear();
     for (auto& m : a.messages)
       for (const auto& to : members_)
-        if (to.id == m.to)
+        if (to.id == m.to) {
+          if (is_about_votes(m.what))
+            send_memory(to);
           send(to.info.name, raft_parcel{identity_.self, m.to, encode(m.what)});
+        }
     for (const auto& d : a.deliveries) {
       if (const auto* const entry = std::get_if<raft::delivered_entry>(&d))
         deliver(*entry);
@@ -254,6 +273,7 @@ void replica::hand_to_disk(std::vector<raft::write> writes) {
   disk_job job;
   if (std::exchange(state_dirty_, false)) {
     add_head(state_changes_, state_);
+    add_seen_positions(state_changes_, rollbacks_.seen());
     job.state = std::exchange(state_changes_, {});
   }
   if (!writes.empty())
@@ -348,8 +368,10 @@ void replica::show_members(const raft::membership& members) {
     view.member = m;
   }
   for (const auto& [id, view] : others_)
-    if (!others.contains(id))
+    if (!others.contains(id)) {
       positions_.forget(id);
+      rollbacks_.forget(id);
+    }
   others_ = std::move(others);
   std::erase_if(claims_, [&](const auto& c) { return !others_.contains(c.first); });
 }
@@ -385,6 +407,12 @@ void replica::notice_leader() {
 
 // ---- whether states agree -----------------------------------------------------------------------
 
+void replica::send_memory(const known_member& to) {
+  send(to.info.name, memory_parcel{identity_.self,
+                                   rollbacks_.seen_of(to.id),
+                                   {core_.log().last_term(), core_.log().last_index()}});
+}
+
 void replica::send_pulse() {
   pulse_parcel p;
   p.from = identity_.self;
@@ -395,6 +423,7 @@ void replica::send_pulse() {
   p.program_version = identity_.program_version;
   const report_parcel report{identity_.self, identity_.version_newest, unix_ms_};
   for (const auto& [id, view] : others_) {
+    send_memory(view.member);
     send(view.member.info.name, p);
     send(view.member.info.name, report);
   }

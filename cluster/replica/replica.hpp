@@ -20,6 +20,7 @@
 #include "cluster/replica/member_info.hpp"
 #include "cluster/replica/membership_plan.hpp"
 #include "cluster/replica/peer_positions.hpp"
+#include "cluster/replica/rollback_watch.hpp"
 
 #include <deque>
 #include <map>
@@ -62,6 +63,7 @@ struct replica_identity {
   std::string program_version;
   /// Of the cluster's versions, the last that this program can be a member in.
   std::uint32_t version_newest = cluster_version_newest;
+  applied_by_member seen = {}; ///< As an earlier process has stored it.
 };
 
 /// Names a request of this node until it is answered.
@@ -233,6 +235,7 @@ private:
   void handle(const std::string& peer, const question_parcel& p);
   void handle(const std::string& peer, const answer_parcel& p);
   void handle(const std::string& peer, const pulse_parcel& p);
+  void handle(const std::string& peer, const memory_parcel& p);
   void handle(const std::string& peer, const members_parcel& p);
   void handle(const std::string& peer, const report_parcel& p);
   [[nodiscard]] bool is_of(raft::replica_id id, const std::string& peer) const;
@@ -246,6 +249,7 @@ private:
   void look_at_members();
   void show_members(const raft::membership& members);
   void notice_leader();
+  void send_memory(const known_member& to);
   void send_pulse();
   void raise_version();
   void check_version();
@@ -346,6 +350,8 @@ private:
   std::unordered_map<std::string, raft::log_index> proposed_; ///< operation ids that are in the log
   std::map<std::uint64_t, asker> reads_;
   std::deque<member_change_request> member_changes_;
+
+  rollback_watch rollbacks_{identity_.seen};
 
   // visibility of changes
   peer_positions positions_{options_.raft.election_ms};

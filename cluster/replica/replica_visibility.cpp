@@ -18,6 +18,7 @@ void replica::report_applied() {
 void replica::handle(const std::string& peer, const applied_parcel& p) {
   if (view_of(p.from, peer) == nullptr)
     return;
+  rollbacks_.note_applied(p.from, p.applied);
   positions_.record(now_, p.from, p.applied, state_.applied_index());
   // The watch on etcd is polled only at each tick, and the sender may be waiting for this node.
   if (core_.uses_store() && p.applied > core_.log().last_index())

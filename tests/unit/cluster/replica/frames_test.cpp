@@ -38,6 +38,7 @@ std::vector<parcel> every_parcel(std::size_t size) {
       members_parcel{40, octets_of(size)},
       report_parcel{3, 2, 1'800'000'000'123},
       applied_parcel{3, 99},
+      memory_parcel{3, 98, {7, 101}},
   };
 }
 
@@ -74,6 +75,9 @@ void expect_same(const report_parcel& a, const report_parcel& b) {
 }
 void expect_same(const applied_parcel& a, const applied_parcel& b) {
   EXPECT_EQ(std::tie(a.from, a.applied), std::tie(b.from, b.applied));
+}
+void expect_same(const memory_parcel& a, const memory_parcel& b) {
+  EXPECT_EQ(std::tie(a.from, a.seen, a.end), std::tie(b.from, b.seen, b.end));
 }
 void expect_same(const parcel& a, const parcel& b) {
   ASSERT_EQ(a.index(), b.index());

@@ -57,6 +57,37 @@ TEST_F(replica_trouble, the_log_is_shortened_and_the_state_kept) {
   }
 }
 
+TEST_F(replica_trouble, a_node_that_was_rolled_back_elects_nobody_who_lacks_a_change) {
+  w.grow(3);
+  ASSERT_TRUE(w.wait_for([&] { return w.converged(); }));
+  const auto leader = w.leader();
+  auto others = w.running();
+  std::erase(others, leader);
+  const auto& rolled_back = others[0];
+  const auto& lagging = others[1];
+  rocksdb::write_batch snapshot;
+  const auto entries = w.at(rolled_back).store->scan("").value();
+  for (const auto& entry : entries)
+    snapshot.put(entry.key, entry.value);
+  write_some(leader, 0, 10);
+  ASSERT_TRUE(w.wait_for([&] { return w.converged(); }));
+  w.crash(lagging);
+  write_some(leader, 10, 11);
+  w.crash(leader);
+  w.crash(rolled_back);
+  w.at(rolled_back).store = std::make_shared<crashing_store>();
+  ASSERT_TRUE(w.at(rolled_back).store->write(snapshot, rocksdb::durability::synced).ok());
+  w.start(rolled_back);
+  w.start(lagging);
+  EXPECT_FALSE(w.wait_for([&] { return !w.leader().empty(); }));
+  w.start(leader);
+  ASSERT_TRUE(w.wait_for([&] { return w.converged(); }));
+  EXPECT_EQ(w.core(rolled_back).state().count(object_kind::principal), 11U);
+  w.run_for(1000);
+  w.crash(leader);
+  EXPECT_TRUE(w.wait_for([&] { return !w.leader().empty(); })) << "it votes again";
+}
+
 TEST_F(replica_trouble, octets_shorten_the_log_as_well) {
   w.options.entry_bytes_kept = 1000;
   w.found("n1");

@@ -119,6 +119,7 @@ void world::start(const std::string& name) {
   identity.introduction = found->introduction;
   identity.incarnation = name + "." + std::to_string(n.starts);
   identity.program_version = "test";
+  identity.seen = found->seen;
   identity.version_newest = n.version_newest;
   n.core = std::make_unique<replica>(identity, options, found->recovered(applied),
                                      *std::move(state), random(), now);
