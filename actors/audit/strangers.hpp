@@ -19,9 +19,16 @@ namespace custos::audit {
 /// The actor of whatever is done by a caller who has proved no name.
 inline constexpr std::string_view nobody = "anonymous";
 
-/// Returns the actor for a person's records. Earlier releases let a person be named like nobody.
+/// Returns the actor for a person's records. Some routes still accept a name that has another
+/// meaning in a record.
 inline std::string actor_of_person(const std::string& name) {
-  return name == nobody ? "person:" + name : name;
+  const bool is_reserved = name == nobody || name == "cluster" || name == "init" ||
+                           name == "new-server" || name == "restore" || name == "unknown";
+  return is_reserved ? "person:" + name : name;
+}
+/// Returns the name that actor_of_person() was given.
+inline std::string person_of_actor(const std::string& actor) {
+  return actor.starts_with("person:") ? actor.substr(actor.find(':') + 1) : actor;
 }
 
 inline constexpr std::int64_t stranger_interval_s = 60;

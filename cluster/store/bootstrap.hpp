@@ -116,12 +116,16 @@ result<config_ptr> stored_configuration(const node_store& node);
 struct token_creator {
   std::string name;
   std::int64_t generation = 0;
+  std::int64_t removed_keys = 0; ///< So many single keys of the person had been removed by then.
 };
+/// Returns the creator of a token that this person makes now.
+token_creator creator_named(const std::string& name, const config_snapshot& config);
 
 /// Issuing side. Errors: errc::invalid_argument (url, life), errc::too_large (join_tokens_max).
 result<std::string> issue_join_token(node_store& node, const std::string& url, std::uint32_t life_s,
                                      crypto::unix_seconds now, const token_creator& by = {});
-/// Deletes the tokens whose creators are no longer administrators. Fails if the store does.
+/// Deletes the tokens whose creators are no longer administrators, or have lost a key since. Fails
+/// if the store does.
 result<void> revoke_orphaned_tokens(node_store& node, const config_snapshot& config);
 /// Returns the expiry times of this node's usable tokens by id. An id reveals nothing about a
 /// secret.

@@ -47,13 +47,19 @@ result<crypto::secret_bytes> decoded_secret(std::string_view text, std::size_t b
 }
 
 result<std::int64_t> expiry_of(const bytes& record) {
-  CUSTOS_TRY(auto o, json::parse_object(as_text(record), 256));
+  CUSTOS_TRY(auto o, json::parse_object(as_text(record)));
   return o.integer("expires", 0, std::numeric_limits<std::int64_t>::max());
 }
 
 } // namespace
 
 // ---- tokens -------------------------------------------------------------------------------------
+
+token_creator creator_named(const std::string& name, const config_snapshot& config) {
+  const auto ended = config.withdrawals.find(name);
+  return {name, protocol::current_generation(config, name),
+          ended == config.withdrawals.end() ? 0 : std::ssize(ended->second.keys)};
+}
 
 result<std::string> issue_join_token(node_store& node, const std::string& url, std::uint32_t life_s,
                                      crypto::unix_seconds now, const token_creator& by) {
@@ -76,8 +82,10 @@ result<std::string> issue_join_token(node_store& node, const std::string& url, s
                                            " join tokens at a time");
   const auto secret = crypto::random_secret(protocol::join_secret_bytes);
   batch.put(token_key(secret.reveal_secret()),
-            json::canonical(boost::json::object{
-                {"expires", now + life_s}, {"by", by.name}, {"generation", by.generation}}));
+            json::canonical(boost::json::object{{"expires", now + life_s},
+                                                {"by", by.name},
+                                                {"generation", by.generation},
+                                                {"removed_keys", by.removed_keys}}));
   CUSTOS_CHECK(node.store()->write(batch));
   return protocol::join_token_text(url, node.keys()->ca_certificate.fingerprint(),
                                    secret.reveal_secret());
@@ -103,9 +111,11 @@ result<void> revoke_orphaned_tokens(node_store& node, const config_snapshot& con
     CUSTOS_TRY(const auto generation, o.optional_integer("generation", 0, INT64_MAX));
     if (!by || by->empty()) // An earlier release has made it.
       continue;
+    CUSTOS_TRY(const auto removed_keys, o.optional_integer("removed_keys", 0, INT64_MAX));
+    const auto current = creator_named(*by, config);
     const auto creator = config.principals.find(*by);
     if (creator == config.principals.end() || creator->second.may != role::administrator ||
-        generation < protocol::current_generation(config, *by))
+        generation < current.generation || (removed_keys && *removed_keys < current.removed_keys))
       batch.erase(entry.key);
   }
   return batch.empty() ? result<void>() : node.store()->write(batch);

@@ -91,7 +91,7 @@ public:
   result<std::string> new_join_token(std::uint32_t life_s, const std::string& url,
                                      const std::string& by) override {
     return cluster::issue_join_token(*node_.store, url, life_s, node_.now(),
-                                     {by, generation_of(by)});
+                                     cluster::creator_named(by, *node_.config->load()));
   }
 
   result<std::map<std::string, std::int64_t>> join_tokens() override {

@@ -68,14 +68,18 @@ void add_last_backup(std::vector<metric_sample>& out, const std::string& of,
 
 result<std::unique_ptr<http::server>>
 start_ops_server(http::io_pool& pool, const common_options& options, const http::tls_identity& own,
-                 const metrics& m, std::function<readiness()> ready,
-                 withdrawal_check check_client) {
+                 const metrics& m, std::function<readiness()> ready, withdrawal_check check_client,
+                 const std::string& site_chain_pem) {
   if (options.ops_listen == "off")
     return std::unique_ptr<http::server>();
   const auto where = parse_listen(options.ops_listen);
   if (!where)
     return field_error(errc::invalid_argument, "--ops-listen", "expected address:port or off");
-  CUSTOS_TRY(const auto access, ops_access::read(options.ops_client_ca, options.ops_token_file));
+  CUSTOS_TRY(auto access, ops_access::read(options.ops_client_ca, options.ops_token_file));
+  if (!site_chain_pem.empty()) {
+    CUSTOS_TRY(const auto links, crypto::certificates_from_pem(as_bytes(site_chain_pem)));
+    access.follow_rekeys(links);
+  }
   if (!access.configured() && where->host != "::1" && !where->host.starts_with("127."))
     return field_error(errc::invalid_argument, "--ops-listen",
                        "expected a loopback address, or who may read from elsewhere in "

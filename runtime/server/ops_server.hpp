@@ -35,9 +35,11 @@ using withdrawal_check = std::function<result<void>(const crypto::certificate&)>
 
 /// `own` is shown where it is HTTPS. Empty if the options say "off". When somebody else has the
 /// port that is the program's default, another one is taken, so that it starts all the same.
+/// If --ops-client-ca names a CA that a rekey has replaced, the links in `site_chain_pem` lead to
+/// the one that takes its place.
 result<std::unique_ptr<http::server>>
 start_ops_server(http::io_pool& pool, const common_options& options, const http::tls_identity& own,
                  const metrics& m, std::function<readiness()> ready,
-                 withdrawal_check check_client = {});
+                 withdrawal_check check_client = {}, const std::string& site_chain_pem = {});
 
 } // namespace custos::runtime

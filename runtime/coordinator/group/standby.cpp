@@ -1,35 +1,11 @@
 #include "runtime/coordinator/group/standby.hpp"
 
-#include "actors/coordinator/people/administrators.hpp"
-#include "actors/coordinator/people/key_lists.hpp"
-#include "actors/gateway/serving/call_record.hpp"
 #include "adapters/crypto/undated.hpp"
+#include "runtime/coordinator/group/standby_scrapers.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/server/ops_server.hpp"
 
 namespace custos::runtime {
-
-namespace {
-
-/// Fails for a certificate of the site that the active coordinator would refuse for its metrics.
-result<void> check_scraper(const group_runner& runner,
-                           const std::vector<crypto::certificate>& anchors,
-                           const crypto::certificate& peer) {
-  const auto now = system_clock_source()();
-  const auto name = peer.common_name();
-  if (gateway::proved_name(peer, anchors, now) != name)
-    return {};
-  const auto part = rocksdb::make_memory_store();
-  for (const auto* const prefix : {"administrator/", "withdrawal/"})
-    CUSTOS_CHECK(runner.copy_entries("db", prefix + name, *part));
-  CUSTOS_CHECK(runner.copy_entries("tasks", coordinator::key_list_prefix, *part));
-  CUSTOS_TRY(const auto people, coordinator::administrators::open(part, {}));
-  CUSTOS_CHECK(people->check_not_ended(peer));
-  CUSTOS_TRY(const auto lists, coordinator::key_lists::open(part));
-  return lists->check(peer, now);
-}
-
-} // namespace
 
 void add_own_certificates(std::vector<metric_sample>& out, const crypto::certificate& server,
                           const crypto::certificate& client) {
@@ -72,11 +48,10 @@ result<std::unique_ptr<standby>> standby::start(const coordinator_options& optio
       state.details.emplace_back("etcd", std::move(problem));
     return state;
   };
-  const auto check_client = [&runner, anchors = identities.anchors](const auto& peer) {
-    return check_scraper(runner, anchors, peer);
-  };
+  CUSTOS_TRY(auto check_client, check_for_standby(out->pool_, runner, identities));
   CUSTOS_TRY(out->ops_, start_ops_server(out->pool_, options.common, identities.own, out->measured_,
-                                         ready, check_client));
+                                         ready, std::move(check_client),
+                                         identities.towards_members.certificate_chain_pem));
   log_info("coordinator.standby");
   return out;
 }
