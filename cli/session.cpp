@@ -32,6 +32,7 @@
 #include "cli/warn.hpp"
 #include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
+#include "messages/protocol/era/era_client.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
 #include "messages/secrets/secret_bytes.hpp"
 #include "runtime/program/certificate_file.hpp"
@@ -100,6 +101,8 @@ result<std::shared_ptr<http::client>> session::connect() {
   const bool is_stored = login && options_.ca == *login / "ca.crt";
   CUSTOS_TRY(client_,
              (is_stored ? create_login_client : http::client::create)(*pool_, std::move(o)));
+  if (is_stored)
+    client_ = protocol::with_eras(client_, eras_of_login(*login));
   return client_;
 }
 

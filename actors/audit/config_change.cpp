@@ -170,6 +170,8 @@ void append_object(std::string& out, const config_change& change) {
     more["for"] = change.on_behalf_of;
   if (!change.task.empty())
     more["task"] = change.task;
+  if (change.era != 0)
+    more["era"] = change.era;
   if (change.created)
     more["created"] = true;
   if (change.is_request)
@@ -262,6 +264,7 @@ config_change config_change_of(std::string_view detail) {
   out.on_behalf_of = json::text_of(more, "for");
   out.task = more.contains("task") ? json::text_of(more, "task")
                                    : std::string(word_after(task_detail_start));
+  out.era = json::number_of(more, "era");
   out.created = more.contains("created");
   out.is_request = more.contains("requested");
   out.left_out = static_cast<std::uint64_t>(json::number_of(more, "left_out"));

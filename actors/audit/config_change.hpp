@@ -31,6 +31,7 @@ struct config_change {
   std::vector<member_change> members = {};
   std::uint64_t left_out = 0; ///< members that differ, too, and have no room
   bool is_request = false; ///< `members` has the values that were asked for, and no earlier ones.
+  std::int64_t era = 0;    ///< The number of the era, which revisions count within.
 };
 
 /// What differs between two documents of an object; one that is empty has no members.

@@ -6,6 +6,7 @@
 #include "actors/coordinator/hosts/host_tokens.hpp"
 #include "actors/coordinator/inventory/inventory.hpp"
 #include "actors/coordinator/people/callers.hpp"
+#include "actors/coordinator/people/factor_seals.hpp"
 #include "actors/coordinator/servers/own_principal.hpp"
 #include "actors/coordinator/tasks/task_book.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
@@ -64,9 +65,13 @@ struct coordinator_ports {
   std::function<void(fan_out_order, std::function<void(target_outcomes)> done)> fan_out;
   /// Returns the address from which the outbound host with this certificate last connected.
   std::function<std::optional<std::string>(std::string_view certificate)> outbound_address;
-  /// A backup of this coordinator (cluster/backup), sealed for a public key on P-256.
-  std::function<void(crypto::key, bool with_principal, std::function<void(result<std::string>)>)>
+  /// A backup of this coordinator (cluster/backup), sealed for public keys on P-256.
+  std::function<void(std::vector<crypto::key>, bool with_principal,
+                     std::function<void(result<std::string>)>)>
       make_backup;
+  /// Returns a text that changes with each change that a backup should have.
+  std::function<std::string()> backup_mark = [] { return std::string(); };
+  factor_seals seals; ///< They also seal the credentials of the backups' destination.
   /// Counts a backup of this coordinator as of now, and as read back if `is_stored` is set.
   std::function<void(bool is_stored)> count_backup = [](bool) {};
   /// Reads a file of a base image (docs/reference/formats.md).

@@ -17,6 +17,7 @@
 #include "messages/kmip/requests.hpp"
 #include "messages/local.hpp"
 #include "messages/protocol/backup_night.hpp"
+#include "messages/protocol/era/era.hpp"
 #include "messages/protocol/keyprovider/register/own_keys.hpp"
 #include "messages/protocol/keyprovider/use_table.hpp"
 #include "messages/short_evidence.hpp"
@@ -170,7 +171,14 @@ struct key_register_ports {
 /// The parts of a backup that earlier releases of `custos` cannot read.
 struct backup_parts {
   bool key_register = false;
-  bool key_list = false;
+  bool key_list = false;     ///< The backup's place in the history comes with it.
+  crypto::key also_for = {}; ///< A second recipient.
+};
+
+struct era_view {
+  protocol::era_facts facts = {};
+  std::set<std::string> rivals = {}; ///< The other eras of the site that have not been ended.
+  bool has_ended = false;
 };
 
 struct node_ports {
@@ -182,6 +190,10 @@ struct node_ports {
   std::shared_ptr<const config_cell> config;
   /// A backup (cluster/backup) sealed for whoever has the private key of this public one, P-256.
   std::function<async<std::string>(crypto::key, backup_parts)> make_backup;
+  /// Returns a text that changes whenever a backup would have a change that matters.
+  std::function<async<std::string>()> backup_mark;
+  std::function<era_view()> era = [] { return era_view(); };
+  std::function<result<void>(const std::string& id)> end_era;
   /// Returns whether the root disk of this machine is bound, so that it needs a key to start.
   std::function<bool()> has_bound_root = [] { return false; };
   /// Commits new keys for the cluster. The order must outlive the call.

@@ -10,7 +10,9 @@
 #include "cli/cluster/node_names.hpp"
 #include "cli/cluster/restored_object.hpp"
 #include "cli/cluster/site_backup.hpp"
+#include "cli/cluster/stored_passphrase.hpp"
 #include "cli/disaster/disaster_commands.hpp"
+#include "cli/disaster/earlier_eras.hpp"
 #include "cli/disaster/restored_keys.hpp"
 #include "cli/hosts/changed_names.hpp"
 #include "cli/inputs.hpp"
@@ -97,11 +99,8 @@ result<object_address> address_of(const std::string& text) {
 /// Opens the backup with the given key, or else with the passphrase of `custos backup create`.
 result<opened_backup> open_for_objects(const object_arguments& a) {
   auto with = a.with;
-  if (const auto folder = settings_folder(); folder && !with.given()) {
-    const auto file = *folder / backup_passphrase_name;
-    if (std::error_code unreadable; std::filesystem::exists(file, unreadable))
-      with.passphrase_file = file;
-  }
+  if (!with.given())
+    with.passphrase_file = stored_passphrase_file();
   return open_backup(a.file, with);
 }
 
@@ -196,6 +195,7 @@ struct restore_arguments {
   node_key_arguments node_key;
   std::string admin_dir;
   std::string admin_name{cluster::first_administrator};
+  bool takes_over = false;
 };
 
 /// A certificate opens what its principal may do: there must be one.
@@ -213,12 +213,16 @@ result<void> check_administrator(const backup::cluster_content& content, const s
 }
 
 result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
-                                         backup::cluster_content content) {
+                                         backup::cluster_content content,
+                                         const backup::description& about) {
   if (a.node_name.empty() || a.addresses.empty())
     return field_error(errc::invalid_argument, a.node_name.empty() ? "--node-name" : "--addresses",
                        "expected a value: the backup is of a trust authority cluster");
   backup::restore_options options;
   options.data_dir = a.data_dir;
+  options.era = era_following(
+      {{about.cluster_id, about.history ? about.history->era : protocol::era_facts()}},
+      a.takes_over);
   options.node.name = a.node_name;
   options.node.cluster_address = a.cluster_address;
   CUSTOS_TRY(options.node_key, node_key_request_of(a.node_key));
@@ -251,7 +255,7 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
 result<bj::object> restore_backup(session& s, const restore_arguments& a) {
   CUSTOS_TRY(const auto opened, open_backup(a.file, a.with));
   if (const auto* const content = std::get_if<backup::cluster_content>(&opened.content))
-    return restore_whole_cluster(s, a, *content);
+    return restore_whole_cluster(s, a, *content, opened.head.about);
   if (!a.node_name.empty() || !a.addresses.empty() || !a.cluster_address.empty() ||
       !a.admin_dir.empty())
     return field_error(errc::invalid_argument, "--node-name",
@@ -332,6 +336,8 @@ void add_restorers(command_set& commands, CLI::App* group) {
       "--cluster-address", r.cluster_address,
       "host:port at which other nodes reach this one; default: the first address, port 7443");
   add_node_key_choice(restore, r.node_key);
+  restore->add_flag("--take-over", r.takes_over,
+                    "End the era of the old cluster, so that its nodes stop if they return");
   add_folder(restore, "--admin-dir", r.admin_dir,
              "Folder for a new administrator certificate; default: none is created");
   restore->add_option("--admin-name", r.admin_name, "Name of the administrator")
@@ -353,6 +359,9 @@ void add_backup_commands(command_set& commands) {
   add_create(commands, group);
   add_enable_backups_command(commands, group);
   add_daily_backup_command(commands, group);
+  add_watch_command(commands, group);
+  add_destination_commands(commands, group);
+  add_rehearse_command(commands, group);
   add_readers(commands, group);
   add_open_key_command(commands, group);
   add_restorers(commands, group);

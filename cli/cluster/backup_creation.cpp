@@ -4,6 +4,7 @@
 #include "adapters/files/read_back.hpp"
 #include "adapters/jose/jose.hpp"
 #include "cli/cluster/backup_files.hpp"
+#include "cli/disaster/recovery_setup.hpp"
 #include "cli/inputs.hpp"
 #include "cli/warn.hpp"
 #include "messages/protocol/backup_night.hpp"
@@ -18,9 +19,10 @@ namespace {
 
 /// What came must be what was asked for, before it is kept for the day it is needed.
 result<void> check_answer(const backup::header& head, const crypto::key& recipient,
-                          backup::content_kind kind) {
+                          backup::content_kind kind, std::size_t recipients) {
   CUSTOS_TRY(const auto thumbprint, jose::thumbprint(recipient));
-  const bool ours = head.recipients.size() == 1 && head.recipients.front().thumbprint == thumbprint;
+  const bool ours = !head.recipients.empty() && head.recipients.size() <= recipients &&
+                    head.recipients.front().thumbprint == thumbprint;
   if (!ours || head.about.kind != kind)
     return make_error(errc::malformed, "the server answered with another backup than asked for");
   return {};
@@ -61,6 +63,10 @@ result<std::unique_ptr<backup_file>> download_backup(session& s, const backup_so
                                                      const std::string& file) {
   auto out = std::make_unique<backup_file>();
   auto path = from.path;
+  if (from.also_for)
+    path += from.node.empty() ? std::string("&") + protocol::with_recovery_parameter + "=1"
+                              : std::string("&") + protocol::also_for_parameter + "=" +
+                                    crypto::base64url(from.also_for.spki_der());
   if (can_read_back(file))
     path.append("&").append(protocol::sends_receipt_parameter).append("=1");
   CUSTOS_TRY(out->octets,
@@ -69,8 +75,26 @@ result<std::unique_ptr<backup_file>> download_backup(session& s, const backup_so
   CUSTOS_TRY(out->parts, backup::read_file(as_bytes(out->octets)));
   CUSTOS_CHECK(check_answer(out->parts.head, recipient,
                             from.node.empty() ? backup::content_kind::coordinator
-                                              : backup::content_kind::cluster));
+                                              : backup::content_kind::cluster,
+                            from.also_for ? 2 : 1));
   return out;
+}
+
+/// Returns the site's recovery key, or none. A backup must not depend on a coordinator, so a
+/// failure is only a warning.
+crypto::key recovery_key_if_known(const session& s) {
+  constexpr std::uint32_t patience_s = 5;
+  auto options = s.options();
+  // A second session of a user would ask for the password again.
+  if (options.coordinator.empty() || !options.user.empty())
+    return {};
+  options.timeout_s = std::min(options.timeout_s, patience_s);
+  session coordinator(options);
+  const auto key = read_recovery_key(coordinator);
+  if (!key)
+    warn("the recovery secret will not open this backup, because its key cannot be read: " +
+         key.failure().message);
+  return key ? *key : crypto::key();
 }
 
 /// This machine never sees the content.
@@ -120,14 +144,18 @@ result<bj::object> create_backup(session& s, const backup_request& a) {
     return field_error(errc::invalid_argument, "--passphrase-file",
                        "expected either --passphrase-file or --recipient");
   CUSTOS_CHECK(files::check_new_output(a.out));
-  const backup_source from{
-      a.node, a.from_coordinator ? coordinator_backup_path : cluster_backup_path, a.local};
+  backup_source from{a.node, a.from_coordinator ? coordinator_backup_path : cluster_backup_path,
+                     a.local};
+  const auto site_key = recovery_key_if_known(s);
   backup::header head;
   if (a.recipient.empty()) {
-    CUSTOS_TRY(const auto to, addressees_of_passphrase(a.passphrase_file));
+    CUSTOS_TRY(auto to, addressees_of_passphrase(a.passphrase_file));
+    if (site_key)
+      to.emplace_back(site_key);
     CUSTOS_TRY(const auto saved, save_backup(s, from, to, a.out));
     head = saved.head;
   } else {
+    from.also_for = site_key;
     CUSTOS_TRY(head, save_unopened(s, from, a));
   }
   auto shown = summary_of(head);

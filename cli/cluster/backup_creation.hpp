@@ -30,6 +30,7 @@ struct backup_source {
   std::string path;
   bool is_local = false;
   bool is_daily_coordinator = false; ///< The outcome of the night takes the place of its receipt.
+  crypto::key also_for = {}; ///< The site's recovery key, if the server should seal for it too.
 };
 /// Downloads a backup, opens it, and writes it to a new file for these addressees. Returns its
 /// content. It must be the first call of the session.

@@ -173,6 +173,8 @@ bj::object summary_of(const backup::header& head) {
     out["cluster_id"] = about.cluster_id;
     out["revision"] = about.revision;
   }
+  if (about.history)
+    out["era"] = about.history->era.number;
   out["fingerprint"] = about.fingerprint;
   out["objects"] = std::move(objects);
   out["signer"] =

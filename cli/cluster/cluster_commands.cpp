@@ -12,6 +12,7 @@
 #include "cli/cluster/node_names.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/disaster/disaster_commands.hpp"
 #include "cli/readable.hpp"
 #include "cli/rekey/rekey_command.hpp"
 #include "cli/setup/setup_commands.hpp"
@@ -276,20 +277,25 @@ struct certificate_arguments {
 };
 
 /// Returns the role that the name has, or "administrator" for a new name.
-result<std::string> current_role(session& s, const std::string& node, const std::string& name) {
+result<std::optional<std::string>> current_role(session& s, const std::string& node,
+                                                const std::string& name) {
   const auto stored = protocol::decoded<protocol::stored_document>(
       s.ask_node(node, "GET", "/config/v1/principals/" + segment(name)));
   if (stored)
-    return json::text_of(stored->object, cluster::member_name(&principal::may));
+    return std::optional(json::text_of(stored->object, cluster::member_name(&principal::may)));
   if (stored.failure().code != errc::not_found)
     return stored.failure();
-  return std::string("administrator");
+  return std::optional<std::string>();
 }
 
 result<bj::object> make_certificate(session& s, const certificate_arguments& a) {
   CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
   CUSTOS_TRY(const auto url, chosen_node(s, a.node));
-  CUSTOS_TRY(const auto role, a.role.empty() ? current_role(s, url, a.name) : a.role);
+  CUSTOS_TRY(const auto before, current_role(s, url, a.name));
+  const auto role = a.role.empty() ? before.value_or("administrator") : a.role;
+  if (before && *before != role)
+    s.warn("this also makes the existing keys of " + a.name + " those of an " + role +
+           ". To end them, run `custos admin remove " + a.name + "` first");
   CUSTOS_TRY(const auto issued, issue_credentials(s, url, a.name, role));
   CUSTOS_CHECK(write_credentials(a.out_dir, a.name, issued.certificate, issued.private_key));
   return bj::object{{"certificate", a.out_dir + "/" + a.name + ".crt"},
@@ -351,6 +357,7 @@ void add_offline_commands(command_set& commands, CLI::App* group) {
 void add_cluster_commands(command_set& commands) {
   auto* const group = commands.group("cluster", "Nodes of the trust authority cluster");
   add_offline_commands(commands, group);
+  add_end_era_command(commands, group);
   const auto [token, t] = commands.command(
       group, "token", "Create a token with which one node can join", make_join_token);
   token->add_option("--node", t.node,

@@ -3,12 +3,12 @@
 #include "adapters/files/files.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/cluster/listings.hpp"
+#include "cli/cluster/stored_passphrase.hpp"
 #include "cli/commands.hpp"
 #include "cli/disaster/recovery_setup.hpp"
 #include "cli/providers/native_confirmation.hpp"
-#include "cli/setup/context.hpp"
+#include "cli/setup/local_server.hpp"
 #include "cli/warn.hpp"
-#include "cluster/backup/recovery_secret.hpp"
 
 #include <boost/json.hpp>
 #include <cstdlib>
@@ -54,8 +54,8 @@ result<void> back_up_for_recipient(session& s, const backup_request& wanted,
   session download(s.options());
   CUSTOS_CHECK(create_backup(
       download, {"", true, false, stem + coordinator_backup_ending, "", wanted.recipient}));
-  warn("No native key was confirmed, because only the recipient can open the backup. Run "
-       "`custos provider confirm-backup` with its private key.");
+  warn("No native key was confirmed, because this command has not opened the backup. Run "
+       "`custos provider confirm-backup` with the recipient's private key.");
   return {};
 }
 
@@ -65,7 +65,10 @@ result<std::vector<backup::addressee>> site_addressees(session& s, std::string f
   CUSTOS_TRY(const auto site_key, read_recovery_key(s));
   // A script may expect the file. A person has the recovery secret.
   if (file.empty() && (!site_key || !shows_secrets(s) || has_default_passphrase())) {
-    CUSTOS_TRY(file, default_passphrase_file());
+    // Another secret under the name of the recovery secret could overwrite that in the safe.
+    const bool has_moved = site_key && is_root_on_server() && !has_default_passphrase();
+    CUSTOS_TRY(file,
+               passphrase_file_named(has_moved ? manual_passphrase_name : backup_passphrase_name));
   }
   std::vector<backup::addressee> out;
   if (!file.empty()) {
@@ -99,37 +102,6 @@ result<bj::array> back_up_and_confirm(session& s, const std::vector<backup::addr
 }
 
 } // namespace
-
-bool has_default_passphrase() {
-  const auto folder = settings_folder();
-  std::error_code unreadable;
-  return folder && std::filesystem::exists(*folder / backup_passphrase_name, unreadable);
-}
-
-result<std::string> default_passphrase_file() {
-  CUSTOS_TRY(const auto folder, settings_folder());
-  const auto file = folder / backup_passphrase_name;
-  if (has_default_passphrase())
-    return file.string();
-  if (const auto failed = files::make_folders(folder))
-    return field_error(errc::storage_failure, folder, "cannot be created: " + failed.message());
-  CUSTOS_CHECK(files::create_file(file, backup::make_recovery_secret().reveal_secret(), 0600));
-  warn("Created the passphrase " + file.string() +
-       ". With a backup, it reveals every key, so move it to a safe place.");
-  return file.string();
-}
-
-result<void> retire_default_passphrase() {
-  if (!has_default_passphrase())
-    return {};
-  CUSTOS_TRY(const auto file, default_passphrase_file());
-  const auto kept =
-      file + "-until-" + backup_time_stamp() + "-" + crypto::hex(crypto::random_bytes(2));
-  if (std::error_code failed; std::filesystem::rename(file, kept, failed), failed)
-    return field_error(errc::storage_failure, file, failed.message());
-  warn("The passphrase of earlier backups is now in " + kept + ". Move it to a safe place.");
-  return {};
-}
 
 std::string backup_time_stamp() {
   auto out = timestamp(runtime::system_clock_source()());

@@ -5,19 +5,10 @@
 
 namespace custos::cli {
 
-/// The name of the file in the settings folder that holds the default passphrase.
-inline constexpr const char* backup_passphrase_name = "backup-passphrase";
-
 /// The names of a site's two files differ only in these endings.
 inline constexpr const char* cluster_backup_ending = "-cluster.custos-backup";
 inline constexpr const char* coordinator_backup_ending = "-coordinator.custos-backup";
 
-/// Returns the file of the default passphrase, and creates it if it does not exist.
-result<std::string> default_passphrase_file();
-/// Returns whether that file exists.
-bool has_default_passphrase();
-/// Renames that file if it exists, so that no later backup uses it.
-result<void> retire_default_passphrase();
 /// Returns the current time as it appears in the name of a backup.
 std::string backup_time_stamp();
 

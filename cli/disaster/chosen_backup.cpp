@@ -1,57 +1,270 @@
 #include "cli/disaster/chosen_backup.hpp"
 
+#include "adapters/text/printable.hpp"
 #include "cli/cluster/site_backup.hpp"
+#include "cli/disaster/found_backups.hpp"
+#include "cli/offsite/backup_store.hpp"
 #include "cli/warn.hpp"
 
 namespace custos::cli {
 
 namespace {
 
-result<std::string> newest_backup_in(const std::string& folder) {
-  const auto tomorrow = timestamp(runtime::system_clock_source()() + 24 * 3600);
-  std::tuple<bool, std::string, std::uint64_t, std::string> newest;
-  std::string site;
-  std::error_code failed;
-  for (std::filesystem::directory_iterator at(folder, failed), end; !failed && at != end;
-       at.increment(failed)) {
-    if (at->path().extension() != ".custos-backup")
-      continue;
-    const auto read = read_backup(at->path());
-    if (!read)
-      warn(at->path().string() + " is skipped: " + read.failure().message);
-    if (!read || (*read)->parts.head.about.kind != backup::content_kind::cluster)
-      continue;
-    const auto& about = (*read)->parts.head.about;
-    if (!site.empty() && site != about.name)
-      return field_error(errc::invalid_argument, folder,
-                         "it has backups of " + site + " and of " + about.name + ". Name a file");
-    site = about.name;
-    // A date in the future comes from a wrong clock.
-    newest =
-        std::max(newest, {about.created < tomorrow, about.created, about.revision, at->path()});
+constexpr std::size_t passed_over_shown_max = 10;
+/// Each attempt stretches the secret, which takes a second.
+constexpr unsigned wrong_secrets_max = 20;
+constexpr std::size_t first_downloads = 4;
+
+result<chosen_backup> open_both(const std::string& cluster, const std::string& coordinator,
+                                const opener_arguments& with) {
+  CUSTOS_TRY(auto opened, open_backup(cluster, with));
+  CUSTOS_CHECK(cluster_content_of(opened, cluster));
+  chosen_backup out{cluster, opened.head.about,
+                    std::get<backup::cluster_content>(std::move(opened.content))};
+  if (!coordinator.empty()) {
+    CUSTOS_TRY(out.coordinator, open_coordinator_backup(coordinator, with));
   }
-  if (failed || site.empty())
-    return field_error(errc::not_found, folder,
-                       failed ? failed.message() : "it has no backup of a cluster. Name a file");
-  return std::get<3>(newest);
+  return out;
+}
+
+/// Adds the eras of the backups that have the chosen one's name.
+void add_eras(const std::vector<found_backup>& all, chosen_backup& out) {
+  const auto add = [&out](const backup::description& about) {
+    out.eras[about.cluster_id].merge(about.history ? about.history->era : protocol::era_facts());
+  };
+  add(out.about);
+  for (const auto& one : all)
+    if (one.head.about.name == out.about.name)
+      add(one.head.about);
+}
+
+/// Returns the keys that open a backup, or an empty text if a passphrase does too.
+std::string public_recipients_of(const backup::header& head) {
+  std::string out;
+  for (const auto& one : head.recipients) {
+    if (one.how == backup::recipient::way::passphrase)
+      return "";
+    out += one.thumbprint;
+  }
+  return out;
+}
+
+/// One search of a folder, which collects its warnings.
+class folder_search {
+public:
+  /// Files are named as if they were below `shown` instead of `folder`.
+  folder_search(std::string folder, std::string shown, const opener_arguments& with)
+      : folder_(std::move(folder)), shown_(std::move(shown)), with_(with) {}
+
+  result<chosen_backup> choose(bool wants_coordinator) {
+    CUSTOS_TRY(auto found, find_backups(folder_, true));
+    for (const auto& one : found.unreadable)
+      warnings_.push_back(shown(one.field) + " is skipped: " + one.message);
+    auto& all = found.clusters;
+    CUSTOS_CHECK(keep_one_site(all));
+    if (!sort_newest_first(all))
+      warnings_.emplace_back(
+          "the backups are of several clusters, none of which is known to follow "
+          "the others, so their dates decide. Name a file to choose yourself");
+    const bool needs_coordinator =
+        wants_coordinator &&
+        std::ranges::any_of(all, [](const auto& one) { return !one.coordinator.empty(); });
+    std::vector<std::string> newer;
+    std::optional<error> first_failure;
+    for (const auto& one : all) {
+      auto opened = open(one, needs_coordinator);
+      if (opened) {
+        opened->name = shown(opened->name);
+        opened->found = all.size();
+        opened->has_newer = !newer.empty();
+        add_eras(all, *opened);
+        warnings_.insert(warnings_.begin(), newer.begin(), newer.end());
+        note_later_date(all, opened->about);
+        return opened;
+      }
+      newer.push_back("passed over the newer backup " + shown(one.cluster) + " of " +
+                      one.head.about.created + ": " + opened.failure().message);
+      if (!first_failure ||
+          (first_failure->code == errc::not_found && opened.failure().code != errc::not_found))
+        first_failure =
+            field_error(opened.failure().code, shown(one.cluster), opened.failure().message);
+    }
+    return first_failure.value_or(
+        field_error(errc::not_found, shown_, "it has no backup of a cluster. Name a file"));
+  }
+
+  void print_warnings() const {
+    for (std::size_t i = 0; i < std::min(warnings_.size(), passed_over_shown_max); ++i)
+      warn(text::printable(warnings_[i]));
+    if (warnings_.size() > passed_over_shown_max)
+      warn("and " + std::to_string(warnings_.size() - passed_over_shown_max) + " more such files");
+  }
+
+private:
+  [[nodiscard]] std::string shown(const std::string& file) const {
+    return file.starts_with(folder_) ? shown_ + file.substr(folder_.size()) : file;
+  }
+
+  /// The site is that of the folder's own files. Subfolders may have others.
+  result<void> keep_one_site(std::vector<found_backup>& all) {
+    const bool has_own = !std::ranges::all_of(all, &found_backup::is_in_subfolder);
+    std::set<std::string> sites;
+    for (const auto& one : all)
+      if (!has_own || !one.is_in_subfolder)
+        sites.insert(one.head.about.name);
+    if (sites.size() > 1)
+      return field_error(errc::invalid_argument, shown_,
+                         "it has backups of " + *sites.begin() + " and of " + *sites.rbegin() +
+                             ". Name a file");
+    if (std::erase_if(
+            all, [&sites](const auto& one) { return !sites.contains(one.head.about.name); }) != 0)
+      warnings_.push_back("passed over the backups of other sites than " + *sites.begin() +
+                          " in subfolders");
+    return {};
+  }
+
+  result<chosen_backup> open(const found_backup& one, bool needs_coordinator) {
+    if (needs_coordinator && one.coordinator.empty())
+      return make_error(errc::not_found, "the coordinator's file is not beside it. To use it, name "
+                                         "it and another one with --coordinator-backup");
+    const auto recipients = public_recipients_of(one.head);
+    if (wrong_secret_ && (wrong_secrets_ >= wrong_secrets_max || unopened_.contains(recipients)))
+      return *wrong_secret_;
+    auto opened = open_both(one.cluster, needs_coordinator ? one.coordinator : "", with_);
+    if (!opened && opened.failure().code == errc::forbidden) {
+      wrong_secret_ = opened.failure();
+      ++wrong_secrets_;
+      if (!recipients.empty())
+        unopened_.insert(recipients);
+    }
+    return opened;
+  }
+
+  /// Explains why the backup with the latest date is not the newest.
+  void note_later_date(const std::vector<found_backup>& all, const backup::description& chosen) {
+    const auto own = std::ranges::find_if(
+        all, [&chosen](const auto& one) { return one.head.about.id == chosen.id; });
+    const auto latest = std::ranges::max_element(
+        own, all.end(), {}, [](const auto& one) { return one.head.about.created; });
+    if (latest != all.end() && latest->head.about.created > chosen.created)
+      warnings_.push_back("passed over " + shown(latest->cluster) + ", which is dated " +
+                          latest->head.about.created +
+                          " but is from earlier in the site's history");
+  }
+
+  const std::string folder_;
+  const std::string shown_;
+  const opener_arguments& with_;
+  std::vector<std::string> warnings_;
+  std::optional<error> wrong_secret_;
+  unsigned wrong_secrets_ = 0;
+  std::set<std::string> unopened_;
+};
+
+std::string base_name_of(const std::string& path) {
+  return path.substr(path.rfind('/') + 1);
+}
+
+/// Returns the clusters' files in the order of their download, and how many of them come first: the
+/// newest few, the newest of each era, and all that the servers have not named.
+std::pair<std::vector<std::string>, std::size_t> download_order(std::vector<std::string> names) {
+  std::erase_if(names, [](const std::string& one) {
+    return !one.ends_with(".custos-backup") || one.ends_with(coordinator_backup_ending);
+  });
+  std::ranges::sort(names, std::greater(), base_name_of);
+  std::vector<std::string> first;
+  std::vector<std::string> rest;
+  std::set<std::string> eras{""};
+  std::size_t rank = 0;
+  for (auto& name : names) {
+    const auto era = era_in_stored_name(name);
+    const bool is_new_era = eras.insert(era).second;
+    (era.empty() || rank++ < first_downloads || is_new_era ? first : rest)
+        .push_back(std::move(name));
+  }
+  const auto count = first.size();
+  std::ranges::move(rest, std::back_inserter(first));
+  return {std::move(first), count};
+}
+
+result<chosen_backup> choose_in_store(const protocol::backup_destination& place,
+                                      const opener_arguments& with, bool wants_coordinator) {
+  if (place.url.starts_with("sftp:") && place.known_hosts.empty())
+    warn("without --known-hosts, any server at that address is believed");
+  CUSTOS_TRY(const auto store, backup_store::open(place));
+  CUSTOS_TRY(const auto names, store->list());
+  const std::set<std::string> stored(names.begin(), names.end());
+  const auto [order, first] = download_order(names);
+  if (order.empty())
+    return field_error(errc::not_found, place.url,
+                       "it has no backup of a cluster. Check the folder");
+  for (std::size_t fetched = 0, wanted = first;; wanted = std::min(order.size(), 4 * wanted)) {
+    std::vector<std::string> next;
+    for (; fetched < wanted; ++fetched) {
+      next.push_back(order[fetched]);
+      const auto other = order[fetched].substr(0, order[fetched].rfind(cluster_backup_ending)) +
+                         coordinator_backup_ending;
+      if (stored.contains(other))
+        next.push_back(other);
+    }
+    CUSTOS_CHECK(store->fetch(next));
+    folder_search search(store->downloads(),
+                         place.url.substr(0, place.url.find_last_not_of('/') + 1), with);
+    auto chosen = search.choose(wants_coordinator);
+    // If the newest ones do not open, the choice may be older than the next that is still missing.
+    if (wanted < order.size() &&
+        (chosen ? chosen->has_newer && base_name_of(chosen->name) < base_name_of(order[wanted])
+                : chosen.failure().code != errc::invalid_argument))
+      continue;
+    search.print_warnings();
+    if (chosen)
+      chosen->found = order.size();
+    return chosen;
+  }
 }
 
 } // namespace
 
-result<chosen_backup> choose_backup(const std::string& given) {
-  auto file = given;
-  std::error_code unreadable;
-  if (std::filesystem::is_directory(given, unreadable)) {
-    CUSTOS_TRY(file, newest_backup_in(given));
+CLI::Option* backup_place::add_to(CLI::App* command) {
+  store.add_to(command);
+  return add_file(
+      command, "BACKUP", given,
+      "A backup file, or a folder or an sftp:// or s3:// URL whose newest backup is used");
+}
+
+result<backup::coordinator_content> open_coordinator_backup(const std::string& file,
+                                                            const opener_arguments& with) {
+  CUSTOS_TRY(auto opened, open_backup(file, with));
+  auto* const content = std::get_if<backup::coordinator_content>(&opened.content);
+  if (content == nullptr)
+    return field_error(errc::invalid_argument, file, "expected a coordinator's backup");
+  return std::move(*content);
+}
+
+result<chosen_backup> choose_backup(const backup_place& place, const opener_arguments& with,
+                                    bool wants_coordinator) {
+  CUSTOS_CHECK(with.read());
+  if (protocol::is_store_url(place.given)) {
+    CUSTOS_TRY(const auto destination,
+               place.destination ? *place.destination : place.store.destination_at(place.given));
+    return choose_in_store(destination, with, wants_coordinator);
   }
-  for (const std::string_view ending : {cluster_backup_ending, coordinator_backup_ending})
-    if (file.ends_with(ending)) {
-      const auto stem = file.substr(0, file.size() - ending.size());
-      const auto other = stem + coordinator_backup_ending;
-      return chosen_backup{stem + cluster_backup_ending,
-                           std::filesystem::exists(other, unreadable) ? other : ""};
-    }
-  return chosen_backup{file, ""};
+  if (std::error_code unreadable; std::filesystem::is_directory(place.given, unreadable)) {
+    folder_search search(place.given, place.given, with);
+    auto chosen = search.choose(wants_coordinator);
+    search.print_warnings();
+    return chosen;
+  }
+  auto file = place.given;
+  if (const std::string_view other = coordinator_backup_ending; file.ends_with(other))
+    file.replace(file.size() - other.size(), other.size(), cluster_backup_ending);
+  CUSTOS_TRY(auto chosen,
+             open_both(file, wants_coordinator ? coordinator_file_beside(file) : "", with));
+  const auto folder = std::filesystem::path(file).parent_path();
+  // The file may be a pipe, or in a folder that cannot be listed.
+  const auto beside = find_backups(folder.empty() ? "." : folder, false);
+  add_eras(beside ? beside->clusters : std::vector<found_backup>(), chosen);
+  return chosen;
 }
 
 } // namespace custos::cli

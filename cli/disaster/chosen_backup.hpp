@@ -1,20 +1,41 @@
 #pragma once
-// Finds the files of the backup that a command was given.
+// Finds and opens the backup that a command was given.
 
-#include "messages/error.hpp"
+#include "cli/cluster/backup_files.hpp"
+#include "cli/offsite/store_arguments.hpp"
 
 namespace custos::cli {
 
-inline constexpr const char* chosen_backup_help =
-    "A backup file, or a folder whose newest backup is used";
+/// Either file of a backup, a folder, or the URL of a store.
+struct backup_place {
+  std::string given;
+  store_arguments store = {};
+  /// If this is set, it takes the place of `store`.
+  std::optional<protocol::backup_destination> destination = {};
 
-struct chosen_backup {
-  std::string cluster;
-  std::string coordinator; ///< This is empty if there is no such file beside the cluster's.
+  /// Adds the argument and the options of a store, and returns the argument.
+  CLI::Option* add_to(CLI::App* command);
 };
 
-/// `given` is either file of a backup, or a folder. Fails if a folder has no backup of a cluster,
-/// or has those of several sites.
-result<chosen_backup> choose_backup(const std::string& given);
+struct chosen_backup {
+  std::string name; ///< The file or the URL of the cluster's backup.
+  backup::description about;
+  backup::cluster_content cluster;
+  std::optional<backup::coordinator_content> coordinator = {};
+  std::size_t found = 1;  ///< So many backups of the site were there.
+  bool has_newer = false; ///< A newer one had to be passed over.
+  /// The eras of the site's backups in the same place, by the ids of their clusters.
+  std::map<std::string, protocol::era_facts> eras = {};
+};
+
+/// Opens the backup. In a folder or a store, that is the newest that opens. With
+/// `wants_coordinator`, it is the newest that has the coordinator's file too, if any has. It warns
+/// of each newer one. Fails if there is none, or if there are backups of several sites.
+result<chosen_backup> choose_backup(const backup_place& place, const opener_arguments& with,
+                                    bool wants_coordinator);
+
+/// Opens a coordinator's backup. Fails if the file is a cluster's.
+result<backup::coordinator_content> open_coordinator_backup(const std::string& file,
+                                                            const opener_arguments& with);
 
 } // namespace custos::cli

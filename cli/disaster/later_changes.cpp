@@ -141,7 +141,7 @@ result<void> repeat_withdrawal(cluster::config_state& state, const audit::logged
   next.generation = std::max(next.generation + 1, unix_time_of(change.time).value_or(0));
   out.withdrawals.push_back(next);
   CUSTOS_CHECK(put_offline(state, name, next));
-  if (change.action != "config.erase")
+  if (change.action != "config.erase" && !change.is_unfinished_removal())
     return {};
   out.removed_principals.push_back(name);
   if (!config->principals.contains(name))
@@ -208,9 +208,10 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
         flags.contains(subjects[i] + " " + change.time))
       continue; // The record of the host's flag stands for the same change.
     // Servers that join get certificates of the first generation. Only a rekey ends the old ones.
-    bool is_repeated =
-        change.name() != coordinator_principal &&
-        change.object.starts_with(change.action == "config.erase" ? "principals/" : "withdrawals/");
+    bool is_repeated = change.name() != coordinator_principal &&
+                       (change.is_unfinished_removal() ||
+                        change.object.starts_with(
+                            change.action == "config.erase" ? "principals/" : "withdrawals/"));
     const auto keys = change.object.starts_with("withdrawals/") ? single_keys_in(change)
                                                                 : std::vector<std::string>();
     if (!keys.empty()) {
@@ -227,7 +228,10 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     }
     if (is_repeated || change.time >= backup_created)
       (is_repeated ? out.repeated : out.lost)
-          .push_back(change.time + " " + audit::sentence_of(change));
+          .push_back(change.time + " " + audit::sentence_of(change) +
+                     (!is_repeated && change.time == backup_created
+                          ? " (in the second of the backup, which may have it)"
+                          : ""));
     out.undoes_rekey =
         out.undoes_rekey || (change.action == "cluster.rekey" && change.time > backup_created);
   }

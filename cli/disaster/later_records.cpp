@@ -1,5 +1,6 @@
 #include "cli/disaster/later_records.hpp"
 
+#include "actors/audit/open_changes.hpp"
 #include "cli/warn.hpp"
 
 #include <filesystem>
@@ -11,7 +12,7 @@ namespace {
 
 /// This merges the copies of a record. Changes to hosts do not raise the revision, and nothing
 /// orders those of one second. A quarantine then comes last.
-using change_position = std::tuple<std::uint64_t, std::string, bool, std::string>;
+using change_position = std::tuple<std::int64_t, std::uint64_t, std::string, bool, std::string>;
 using ordered_changes = std::map<change_position, audit::logged_change>;
 
 /// Returns whether this is a coordinator's change of users, passwords, second factors or roles.
@@ -21,11 +22,14 @@ bool is_about_accounts(std::string_view action) {
 
 bool may_be_missing(const audit::logged_change& change, const backup::description& from) {
   const bool is_later = change.time > from.created;
+  if (change.is_unfinished_removal())
+    return change.time >= from.created;
   if (!change.is_configuration())
     return change.time >= from.created &&
            (change.action == "cluster.rekey" || change.action == "cluster.remove" ||
             change.action == "custos:Backups.setRecoveryKey" || is_about_accounts(change.action));
-  return is_later || change.details.revision > from.revision ||
+  const bool is_of_later_era = from.history && change.details.era > from.history->era.number;
+  return is_later || is_of_later_era || change.details.revision > from.revision ||
          (change.details.revision == from.revision &&
           (change.object.starts_with("hosts/") || change.object.starts_with("quarantines/")));
 }
@@ -41,10 +45,12 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
     if (!logged)
       continue;
     ++records;
-    const auto change =
-        audit::change_of(is_about_accounts(logged->record.action) ? "" : "node", *logged);
-    if (logged->record.outcome == "ok" && may_be_missing(change, after))
-      out.try_emplace({change.details.revision, change.time,
+    const auto& action = logged->record.action;
+    const bool is_of_coordinator = is_about_accounts(action) || action.starts_with("custos:");
+    const auto change = audit::change_of(is_of_coordinator ? "" : "node", *logged);
+    if ((logged->record.outcome == "ok" || logged->record.outcome == audit::unknown_outcome) &&
+        may_be_missing(change, after))
+      out.try_emplace({change.details.era, change.details.revision, change.time,
                        change.member("quarantined").to == true,
                        change.action + change.object + logged->record.detail},
                       change);

@@ -7,6 +7,8 @@
 #include "cli/cluster/backup_files.hpp"
 #include "cli/disaster/chosen_backup.hpp"
 #include "cli/disaster/disaster_commands.hpp"
+#include "cli/disaster/luks_header.hpp"
+#include "cli/disaster/offline_key.hpp"
 #include "messages/protocol/gateway/key_wire.hpp"
 #include "messages/protocol/keyprovider/ciphertext.hpp"
 
@@ -16,23 +18,16 @@ namespace custos::cli {
 
 namespace {
 
-// The following numbers are from the LUKS2 On-Disk Format, 2.1.
-constexpr std::string_view luks2_magic("LUKS\xba\xbe\0\2", 8);
-constexpr std::size_t luks2_json_offset = 4096;
-constexpr std::size_t luks2_header_bytes_max = 4U << 20U;
-
 struct open_key_arguments {
-  std::string backup;
+  backup_place backup;
   std::string from;
   std::string context;
   std::string out;
   opener_arguments with;
 };
 
-result<rewrap_item> key_in_luks_header(std::string_view header) {
-  header.remove_prefix(std::min(header.size(), luks2_json_offset));
-  CUSTOS_TRY(const auto metadata,
-             json::parse_any(header.substr(0, header.find('\0')), luks2_header_bytes_max));
+result<rewrap_item> key_in_luks_header(std::string_view text) {
+  CUSTOS_TRY(const auto metadata, json::parse_any(text, luks2_headers_bytes_max));
   for (const auto& listed : json::object_of(json::object_in(metadata), "tokens")) {
     const auto& token = json::object_in(listed.value());
     if (const auto type = json::text_of(token, "type"); type != "custos" && type != "custos-volume")
@@ -45,14 +40,14 @@ result<rewrap_item> key_in_luks_header(std::string_view header) {
 }
 
 result<rewrap_item> read_key_to_open(const open_key_arguments& a) {
-  bytes start(luks2_header_bytes_max);
+  bytes start(luks2_headers_bytes_max);
   const auto file = files::open_file(a.from);
   const auto size = file ? files::read_into(file.get(), start) : std::nullopt;
   if (!size)
     return field_error(errc::not_found, a.from, "it cannot be read. A device needs root");
   start.resize(*size);
-  if (as_text(start).starts_with(luks2_magic))
-    return key_in_luks_header(as_text(start));
+  if (const auto metadata = luks2_metadata_in(start))
+    return key_in_luks_header(*metadata);
   if (!as_text(start).starts_with(keyprovider::ciphertext_magic))
     return field_error(errc::malformed, a.from, "expected a LUKS2 volume or a ciphertext file");
   rewrap_item out{std::move(start), to_bytes(a.context)};
@@ -62,24 +57,6 @@ result<rewrap_item> read_key_to_open(const open_key_arguments& a) {
                files::read_file(a.from + ".context", context_bytes_max, "the context"));
   }
   return out;
-}
-
-result<crypto::secret_bytes> primary_key_in(const backup::cluster_content& content,
-                                            const keyprovider::ciphertext_identity& wanted) {
-  if (const auto* const found = content.state.find(object_kind::key_provider, wanted.provider)) {
-    const auto& provider = std::get<key_provider>(found->value);
-    if (provider.type != provider_type::native)
-      return make_error(errc::unsupported,
-                        "the primary keys of " + wanted.provider +
-                            " are on key servers, and not in the backup. Use `custos restore`");
-    for (const auto& key : provider.primary_keys)
-      if (key.id == wanted.primary_key_id)
-        return cluster::sealer(content.data_keys)
-            .open(key.key, cluster::primary_key_use(provider.name, key.id));
-  }
-  return make_error(errc::not_found, "the backup lacks primary key " + wanted.primary_key_id +
-                                         " of the provider " + wanted.provider +
-                                         ". Use a backup from the time when that key was in use");
 }
 
 result<void> open_key_offline(session&, const open_key_arguments& a) {
@@ -92,15 +69,10 @@ result<void> open_key_offline(session&, const open_key_arguments& a) {
     return field_error(errc::invalid_argument, "--context",
                        "the key was made with another context. Give it here, or copy the file " +
                            a.from + ".context too");
-  CUSTOS_TRY(const auto chosen, choose_backup(a.backup));
   auto with = a.with;
   CUSTOS_CHECK(with.take_passphrase());
-  CUSTOS_TRY(const auto opened, open_backup(chosen.cluster, with));
-  CUSTOS_TRY(const auto* const content, cluster_content_of(opened, chosen.cluster));
-  CUSTOS_TRY(const auto primary, primary_key_in(*content, parsed.identity));
-  CUSTOS_TRY(const auto fresh,
-             crypto::aes_kwp_unwrap(primary.reveal_secret(), parsed.wrapped.ciphertext));
-  CUSTOS_TRY(const auto key, keyprovider::open_key(parsed, item.context, fresh));
+  CUSTOS_TRY(const auto chosen, choose_backup(a.backup, with, false));
+  CUSTOS_TRY(const auto key, open_with_backup(chosen.cluster, item.ciphertext, item.context));
   if (!a.out.empty())
     return files::write_new_output(a.out, std::array{key.reveal_secret()}, 0600);
   if (!files::write_all(STDOUT_FILENO, key.reveal_secret()))
@@ -114,7 +86,7 @@ void add_open_key_command(command_set& commands, CLI::App* group) {
   const auto [c, a] = commands.command(
       group, "open-key", "Decrypt the key of a volume or a ciphertext with a backup, offline",
       open_key_offline);
-  add_file(c, "BACKUP", a.backup, chosen_backup_help)->required();
+  a.backup.add_to(c)->required();
   add_file(c, "DEVICE-OR-FILE", a.from, "A LUKS2 volume, a backup of its header, or a ciphertext")
       ->required();
   a.with.add_to(c);

@@ -25,6 +25,7 @@ namespace {
 
 struct site_recovery_arguments {
   bool yes = false;
+  bool takes_over = false;
   std::string passphrase_file;
 };
 
@@ -183,13 +184,19 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
   CUSTOS_TRY(const auto valid, with_valid_certificate(s, options, {first_node_url("127.0.0.1")}));
   session local(valid);
   CUSTOS_TRY(const auto status, status_with_proved_links(local, was_stopped));
-  if (!of_nodes_with_link(status, &reported_node::node, {"up"}).empty())
+  const bool has_ended = status.has_ended_era.value_or(false);
+  if (has_ended && !a.takes_over)
+    return make_error(errc::invalid_argument,
+                      "nothing was changed, because " + status.problem +
+                          ". If they are lost, add --take-over, which ends their era and loses "
+                          "their changes");
+  if (!has_ended && !of_nodes_with_link(status, &reported_node::node, {"up"}).empty())
     return recover_from_etcd(s, local, status, a.yes);
   CUSTOS_CHECK(require_consent(s, a.yes,
-                               "This server then goes on alone. The others must never start "
-                               "again with their data, or hosts would see two sites."));
+                               "This server then goes on alone, and the others stop for good "
+                               "when they learn of it."));
   s.say("Restarting this server without the others...");
-  if (status.members.size() > 1 || status.log == "etcd")
+  if (has_ended || status.members.size() > 1 || status.log == "etcd")
     CUSTOS_CHECK(let_node_go_on_alone(a.passphrase_file));
   CUSTOS_CHECK(let_coordinator_go_on_alone());
   CUSTOS_CHECK(withdraw_lost_servers(s, a.passphrase_file));
@@ -227,6 +234,8 @@ void add_recover_command(command_set& commands) {
       "Let this server go on without the others, which are lost, or without an etcd that fails",
       recover_site);
   c->add_flag("--yes", a.yes, "Do not ask for confirmation");
+  c->add_flag("--take-over", a.takes_over,
+              "Go on although a restore or a recovery has ended this server's era");
   add_file(c, "--node-key-passphrase-file", a.passphrase_file,
            "File with the passphrase of the node key, if it has one");
 }

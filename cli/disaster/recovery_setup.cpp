@@ -4,9 +4,11 @@
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/cluster/site_backup.hpp"
+#include "cli/cluster/stored_passphrase.hpp"
 #include "cli/confirm.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/earlier/missing_routes.hpp"
+#include "cli/setup/context.hpp"
 #include "cli/setup/local_server.hpp"
 #include "cluster/backup/recovery_secret.hpp"
 #include "messages/protocol/decoded.hpp"
@@ -31,10 +33,6 @@ result<recovery_key_setting> read_recovery_setting(session& s) {
   return protocol::decoded<recovery_key_setting>(s.ask("GET", recovery_key_path));
 }
 
-bool is_root_on_server() {
-  return ::geteuid() == 0 && ::access(node_data_folder.c_str(), F_OK) == 0;
-}
-
 result<crypto::key> show_new_secret() {
   const auto secret = backup::make_recovery_secret();
   for (const auto part :
@@ -46,11 +44,47 @@ result<crypto::key> show_new_secret() {
   return backup::recovery_key_of(secret);
 }
 
-result<crypto::key> key_of_default_passphrase() {
-  CUSTOS_TRY(const auto file, default_passphrase_file());
+result<crypto::key> key_of_passphrase(const std::string& file) {
   CUSTOS_TRY(const auto passphrase, read_passphrase(file));
   CUSTOS_CHECK(backup::check_passphrase(*passphrase));
   return backup::recovery_key_of(*without_blanks(*passphrase));
+}
+
+result<void> send_recovery_key(session& s, const crypto::key& key, bool is_in_file) {
+  const bool is_stored_here = is_root_on_server() && is_in_file;
+  CUSTOS_CHECK(s.ask("PUT",
+                     recovery_key_path +
+                         (is_stored_here ? "?secret-on=" + segment(runtime::machine_name()) : ""),
+                     boost::json::object{{"recipient", key.public_pem()}}));
+  return {};
+}
+
+/// Gives the site a new secret. The stored one keeps its name until the site has accepted that.
+result<void> replace_recovery_secret(session& s) {
+  if (shows_secrets(s)) {
+    CUSTOS_TRY(const auto key, show_new_secret());
+    auto sent = send_recovery_key(s, key, false);
+    if (!sent)
+      sent.failure().message += ". Keep the former secret, because it may still be the site's";
+    CUSTOS_CHECK(sent);
+    return retire_default_passphrase();
+  }
+  CUSTOS_TRY(const auto folder, settings_folder());
+  const auto file = folder / backup_passphrase_name;
+  // If an earlier run has left this file, the site may have its secret already.
+  const auto next = file.string() + "-next";
+  CUSTOS_CHECK(create_missing_passphrase(next));
+  CUSTOS_TRY(const auto key, key_of_passphrase(next));
+  if (auto sent = send_recovery_key(s, key, true); !sent) {
+    sent.failure().message += ". The new secret waits in " + next + " until you repeat this";
+    return sent;
+  }
+  CUSTOS_CHECK(retire_default_passphrase());
+  if (std::error_code failed; std::filesystem::rename(next, file, failed), failed)
+    return field_error(errc::storage_failure, next,
+                       "this is now the site's secret, but cannot be renamed: " + failed.message());
+  warn_of_new_passphrase(file);
+  return files::sync_folder(folder);
 }
 
 result<boost::json::object> enable_backups(session& s, const bool& replaces) {
@@ -58,9 +92,7 @@ result<boost::json::object> enable_backups(session& s, const bool& replaces) {
   if (before && !replaces)
     return field_error(errc::already_exists, "--replace",
                        "the site has a recovery secret. Add this option if it is lost or stolen");
-  if (replaces)
-    CUSTOS_CHECK(retire_default_passphrase());
-  CUSTOS_CHECK(set_recovery_secret(s));
+  CUSTOS_CHECK(replaces ? replace_recovery_secret(s) : set_recovery_secret(s));
   s.say("Every server now makes a daily backup in /var/backups/custos.");
   return back_up_site(s, {});
 }
@@ -74,13 +106,13 @@ result<crypto::key> read_recovery_key(session& s) {
 }
 
 result<void> set_recovery_secret(session& s) {
-  CUSTOS_TRY(const auto key, shows_secrets(s) ? show_new_secret() : key_of_default_passphrase());
-  const bool is_stored_here = is_root_on_server() && has_default_passphrase();
-  CUSTOS_CHECK(s.ask("PUT",
-                     recovery_key_path +
-                         (is_stored_here ? "?secret-on=" + segment(runtime::machine_name()) : ""),
-                     boost::json::object{{"recipient", key.public_pem()}}));
-  return {};
+  if (shows_secrets(s)) {
+    CUSTOS_TRY(const auto key, show_new_secret());
+    return send_recovery_key(s, key, has_default_passphrase());
+  }
+  CUSTOS_TRY(const auto file, passphrase_file_named(backup_passphrase_name));
+  CUSTOS_TRY(const auto key, key_of_passphrase(file));
+  return send_recovery_key(s, key, true);
 }
 
 result<void> replace_exposed_secret(session& s) {
@@ -98,8 +130,7 @@ result<void> replace_exposed_secret(session& s) {
   }
   s.warn("the recovery secret was on " + where +
          ", so it is replaced. Earlier backups still need the old one");
-  CUSTOS_CHECK(retire_default_passphrase());
-  return set_recovery_secret(s);
+  return replace_recovery_secret(s);
 }
 
 bool shows_secrets(const session& s) {

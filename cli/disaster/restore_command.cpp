@@ -3,143 +3,108 @@
 #include "adapters/files/files.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
-#include "cli/cluster/backup_files.hpp"
 #include "cli/cluster/node_key_options.hpp"
-#include "cli/commands.hpp"
-#include "cli/disaster/chosen_backup.hpp"
+#include "cli/confirm.hpp"
 #include "cli/disaster/disaster_commands.hpp"
-#include "cli/disaster/later_changes.hpp"
-#include "cli/disaster/later_records.hpp"
-#include "cli/disaster/restored_inventory.hpp"
-#include "cli/disaster/restored_keys.hpp"
-#include "cli/setup/first_server.hpp"
+#include "cli/disaster/restore_plan.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "cli/since.hpp"
 #include "cli/warn.hpp"
 #include "cluster/backup/restore.hpp"
-#include "cluster/config/common_version.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/protocol/key_list.hpp"
 #include "runtime/program/last_backup.hpp"
-#include "runtime/program/machine_name.hpp"
 
 namespace custos::cli {
 
 namespace {
 
-/// This names the backup that the machine's data came from, so that a restore can be repeated.
-const std::string restored_from_file = runtime::machine_path("/etc/custos/restored-from");
-
-struct site_restore_arguments {
-  std::string backup;
-  std::string coordinator_backup;
-  opener_arguments with;
-  std::vector<std::string> audit;
-  std::vector<std::string> old_names;
-  server_arguments server;
-};
-
-/// Everything that is to be written, which has been read and checked.
-struct restore_plan {
-  backup::description about;
-  backup::cluster_content cluster;
-  backup::coordinator_content coordinator;
-  repeated_changes later;
-  restored_inventory inventory;
-  cluster::node_request node;
-  std::vector<std::string> remaining_logins; ///< A warning about each that a lost server had.
-};
-
-result<void> open_site_backup(const site_restore_arguments& a, restore_plan& out) {
-  CUSTOS_TRY(auto chosen, choose_backup(a.backup));
-  if (!a.coordinator_backup.empty())
-    chosen.coordinator = a.coordinator_backup;
-  if (chosen.coordinator.empty())
-    return field_error(errc::invalid_argument, "--coordinator-backup",
-                       "the coordinator's backup is not beside " + chosen.cluster +
-                           ". Name it here, or give `none`, after which all hosts must join again");
-  auto with = a.with;
-  CUSTOS_CHECK(with.take_passphrase());
-  CUSTOS_TRY(auto first, open_backup(chosen.cluster, with));
-  CUSTOS_CHECK(cluster_content_of(first, chosen.cluster));
-  out.about = first.head.about;
-  out.cluster = std::get<backup::cluster_content>(std::move(first.content));
-  if (chosen.coordinator == cleared)
-    return {};
-  CUSTOS_TRY(auto second, open_backup(chosen.coordinator, with));
-  auto* const content = std::get_if<backup::coordinator_content>(&second.content);
-  if (content == nullptr)
-    return field_error(errc::invalid_argument, chosen.coordinator,
-                       "expected a coordinator's backup");
-  out.coordinator = std::move(*content);
-  return {};
-}
-
-/// The backup has these keys, although it cannot have its own confirmation.
-result<void> confirm_restored_keys(cluster::config_state& state) {
-  const auto config = state.snapshot();
-  for (const auto& [name, stored] : config->key_providers) {
-    auto provider = stored;
-    auto& keys = provider.primary_keys;
-    if (std::ranges::all_of(keys, &native_key::backed_up))
-      continue;
-    if (const auto newest = std::ranges::max_element(keys, {}, &native_key::created);
-        !newest->backed_up)
-      provider.primary_key_id = newest->id;
-    for (auto& key : keys)
-      key.backed_up = true;
-    CUSTOS_CHECK(put_offline(state, name, provider));
-  }
-  return {};
-}
-
-result<restore_plan> plan_restore(const site_restore_arguments& a) {
-  const auto now = runtime::system_clock_source()();
-  const auto address = a.server.own_address();
-  restore_plan out;
-  CUSTOS_CHECK(open_site_backup(a, out));
-  auto& state = out.cluster.state;
-  if (state.version() < cluster::cluster_version_newest)
-    CUSTOS_CHECK(apply_offline(state, cluster::raise_to(cluster::cluster_version_newest)));
-  CUSTOS_TRY(const auto changes, read_later_changes(a.audit, out.about));
-  CUSTOS_TRY(out.later, repeat_restrictions(state, changes, out.about.created));
-  CUSTOS_CHECK(apply_offline(
-      state, cluster::principal_command(coordinator_principal, role::administrator, "restore")));
-  CUSTOS_TRY(out.remaining_logins, end_keys_of_lost_servers(out.cluster, out.later));
-  CUSTOS_CHECK(confirm_restored_keys(state));
-  out.node.name = runtime::machine_name();
-  CUSTOS_TRY(out.inventory,
-             adapt_inventory(out.coordinator.entries, out.cluster.keys,
-                             {out.node.name, first_node_url(address)}, out.later, now));
-  auto& old = out.inventory.old_names;
-  std::set<std::string> names(old.begin(), old.end());
-  names.insert(a.old_names.begin(), a.old_names.end());
-  names.erase(address);
-  names.erase("127.0.0.1");
-  old.assign(names.begin(), names.end());
-  std::vector<std::string> all{address, "127.0.0.1"};
-  all.insert(all.end(), old.begin(), old.end());
-  runtime::sort_addresses(all, out.node.dns_names, out.node.ip_addresses);
-  out.node.cluster_address = a.server.link_address();
-  CUSTOS_CHECK(cluster::check_node_request(out.node));
-  return out;
+std::string description_of(const restore_plan& plan) {
+  return "backup " + plan.about.id + " for " + text::joined(plan.node.dns_names) + " " +
+         text::joined(plan.node.ip_addresses) +
+         (plan.cluster.keys.cluster_name == plan.about.name ? "\n" : " as a trial\n") +
+         crypto::hex(crypto::sha256(as_bytes(text::joined(plan.later.repeated)))) + "\n";
 }
 
 /// Fails unless the machine is new, or has data from the same plan.
-result<void> begin_or_repeat_restore(const restore_plan& plan) {
-  auto description = "backup " + plan.about.id + " for " + text::joined(plan.node.dns_names) + " " +
-                     text::joined(plan.node.ip_addresses) + "\n";
-  description += crypto::hex(crypto::sha256(as_bytes(text::joined(plan.later.repeated)))) + "\n";
+result<void> check_new_or_repeated(const restore_plan& plan) {
   const auto earlier = files::read_text_file(restored_from_file, files::pem_file_bytes_max);
-  if (earlier && *earlier == description)
+  if (earlier && *earlier == description_of(plan))
     return {};
-  if (auto is_new = check_machine_is_new("restore"); !is_new) {
+  auto is_new = check_machine_is_new("restore");
+  if (!is_new)
     is_new.failure().message += earlier ? ". To finish an earlier restore, use its arguments"
                                         : ". If this server has survived, use `custos recover`";
-    return is_new;
+  return is_new;
+}
+
+/// Shows what is about to be restored, and asks on a terminal. Returns whether the new era ends the
+/// earlier ones, which a script does only if none of their servers answers, or with --take-over.
+result<bool> agree_on_restore(session& s, const site_restore_arguments& a, const restore_plan& plan,
+                              const std::vector<std::string>& answering) {
+  if (plan.backups_found > 1)
+    s.say("Of " + std::to_string(plan.backups_found) + " backups, the newest that is complete is " +
+          text::printable(plan.backup_name) + ".");
+  if (unix_time_of(plan.about.created).value_or(0) > runtime::system_clock_source()() + 3600)
+    warn("The backup is dated " + plan.about.created +
+         ", which is later than this machine's "
+         "clock. Check that with `timedatectl status`.");
+  const auto question = "This restores " + plan.about.name + " as of " + plan.about.created;
+  if (a.is_trial)
+    return false;
+  if (answering.empty()) {
+    CUSTOS_CHECK(confirm_at_terminal(
+        s, a.takes_over,
+        question + ". Its earlier servers stop for good if they ever return. For a "
+                   "test, use --trial instead."));
+    return true;
   }
-  return files::replace_file(restored_from_file, as_bytes(description), 0644);
+  const auto running = "The site still answers at " + text::joined(answering) + ". ";
+  if (a.takes_over || asks_at_terminal(s, false)) {
+    CUSTOS_CHECK(confirm_at_terminal(
+        s, a.takes_over,
+        running + question +
+            ", stops those servers for good, and loses their later "
+            "changes. To keep one, run `custos recover` on it. For a test, use --trial."));
+    return true;
+  }
+  warn(running +
+       "Those servers go on, and hosts accept both. Stop them with `custos cluster end-era " +
+       plan.about.cluster_id + "` here, or restore with --take-over or --trial.");
+  return false;
+}
+
+/// Creates the node's data. Returns the proof for servers that answer and have to stop, or an empty
+/// text.
+result<std::string> restore_local_node(session& s, const site_restore_arguments& a,
+                                       const restore_plan& plan) {
+  auto earlier = plan.earlier_eras;
+  std::vector<std::string> answering;
+  if (!a.is_trial) {
+    add_eras_seen_here(plan.cluster.keys, earlier);
+    CUSTOS_TRY(answering, answering_servers(plan.cluster.keys, plan.inventory.old_urls, earlier));
+  }
+  CUSTOS_TRY(const bool ends_earlier, agree_on_restore(s, a, plan, answering));
+  CUSTOS_CHECK(files::replace_file(restored_from_file, as_bytes(description_of(plan)), 0644));
+  s.say("Restoring " + plan.about.name + " as of " + plan.about.created + "...");
+  CUSTOS_TRY(const auto node_key, prepare_node_key(a.server));
+  CUSTOS_TRY(const auto keys, backup::restore_cluster({node_data_folder, plan.node, node_key,
+                                                       era_following(earlier, ends_earlier)},
+                                                      plan.cluster));
+  warn_of_key_file(s, node_key.choice);
+  return ends_earlier && !answering.empty() ? proof_of_local_era(keys.cluster_id) : "";
+}
+
+result<void> stop_earlier_servers(const restore_plan& plan, const std::string& proof) {
+  eras_by_id eras;
+  CUSTOS_TRY(const auto running,
+             answering_servers(plan.cluster.keys, plan.inventory.old_urls, eras, proof));
+  if (!running.empty())
+    warn("The servers at " + text::joined(running) +
+         " have not stopped. They have an earlier "
+         "release, or were rekeyed after this backup. Switch off the ones that must not go on.");
+  return {};
 }
 
 /// The store comes last, so a coordinator that has one is never written again.
@@ -178,7 +143,7 @@ void describe_restore(const session& s, const restore_plan& plan, bool has_audit
                       bool is_repeated) {
   if (is_repeated)
     warn("This server was restored from this backup before, and keeps the changes made since. To "
-         "go back to the backup, restore it on a newly installed server.");
+         "go back to the backup, run `custos server set-aside` first.");
   for (const auto& sentence : plan.later.repeated)
     s.say("Repeated: " + text::printable(sentence));
   for (const auto& sentence : plan.later.lost)
@@ -208,13 +173,12 @@ result<void> restore_site(session& s, const site_restore_arguments& a) {
   CUSTOS_CHECK(check_installed("coordinator"));
   CUSTOS_CHECK(check_address(a.server.own_address()));
   CUSTOS_TRY(const auto plan, plan_restore(a));
-  CUSTOS_CHECK(begin_or_repeat_restore(plan));
+  CUSTOS_CHECK(check_new_or_repeated(plan));
   const bool is_repeated = cluster::is_initialized(node_data_folder);
   if (!is_repeated) {
-    s.say("Restoring " + plan.about.name + " as of " + plan.about.created + "...");
-    CUSTOS_TRY(const auto node_key, prepare_node_key(a.server));
-    CUSTOS_CHECK(backup::restore_cluster({node_data_folder, plan.node, node_key}, plan.cluster));
-    warn_of_key_file(s, node_key.choice);
+    CUSTOS_TRY(const auto proof, restore_local_node(s, a, plan));
+    if (!proof.empty())
+      CUSTOS_CHECK(stop_earlier_servers(plan, proof));
   }
   CUSTOS_CHECK(restore_local_coordinator(a.server, plan));
   record_backup_time(plan.about.created);
@@ -222,7 +186,12 @@ result<void> restore_site(session& s, const site_restore_arguments& a) {
   CUSTOS_CHECK(enable_node());
   CUSTOS_CHECK(give_to_user(coordinator_data_folder, "custos-coordinator"));
   CUSTOS_CHECK(enable_coordinator(a.server));
-  describe_restore(s, plan, !a.audit.empty(), is_repeated);
+  if (a.is_trial)
+    warn(
+        "This is a trial with a CA of its own, which no host or login of the real site accepts. It "
+        "has the real primary keys and key servers, so erase this machine afterwards.");
+  else
+    describe_restore(s, plan, !a.audit.empty(), is_repeated);
   auto options = s.options();
   options.cluster = plan.inventory.cluster;
   session named(options);
@@ -240,7 +209,7 @@ void add_restore_command(command_set& commands) {
       commands.root(), "restore",
       "Restore a site from a backup on this machine, and print the commands for the other servers",
       restore_site);
-  add_file(c, "BACKUP", a.backup, chosen_backup_help)->required();
+  a.backup.add_to(c)->required();
   a.with.add_to(c);
   add_file(
       c, "--audit", a.audit,
@@ -249,6 +218,10 @@ void add_restore_command(command_set& commands) {
            "The coordinator's backup, or none; default: the file beside the cluster's");
   c->add_option("--old-names", a.old_names, "More names under which hosts know the servers")
       ->delimiter(',');
+  c->add_flag("--take-over", a.takes_over,
+              "Stop the site's servers that still answer, without asking");
+  c->add_flag("--trial", a.is_trial, "Make a copy that can neither replace nor stop the real site")
+      ->excludes("--take-over");
   a.server.add_to(c);
 }
 

@@ -59,6 +59,14 @@ result<void> merge_former_names(rocksdb::kv_store& store, std::vector<std::strin
   return store.write(batch);
 }
 
+/// The recovery secret is still on the disks of the lost servers, and a new one may take their
+/// name.
+void mark_secret_as_lost(coordinator::recovery_setting& setting) {
+  constexpr std::string_view mark = "the lost ";
+  for (const auto& server : std::exchange(setting.secret_on, {}))
+    setting.secret_on.insert(server.starts_with(mark) ? server : std::string(mark) + server);
+}
+
 } // namespace
 
 result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>& entries,
@@ -79,15 +87,23 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
   for (const auto& old : known->members(out.cluster)) {
     CUSTOS_TRY(const auto url, http::parse_url(old.url));
     out.old_names.push_back(url.host);
+    out.old_urls.push_back(old.url);
     CUSTOS_CHECK(known->remove_member(out.cluster, old.id));
   }
+  if (out.old_urls.empty())
+    out.old_urls.push_back(keys.issuer);
   for (const auto type : {coordinator::service_type::attestation, coordinator::service_type::kms})
     for (const auto& service : known->services(type))
       if (service.trust_authority_cluster == out.cluster)
         out.old_names.push_back(service.hostname);
-  CUSTOS_CHECK(known->add_member({node.name, out.cluster, node.url, keys.ca_certificate.pem()}));
+  CUSTOS_CHECK(known->add_member({node.name, out.cluster, node.url, node.ca_pem}));
+  if (node.ca_pem != keys.ca_certificate.pem()) // A trial must not add to the real site's backups.
+    CUSTOS_CHECK(known->change_recovery([](auto& setting) {
+      setting.destination.clear();
+      setting.sealed_destination.clear();
+    }));
   CUSTOS_CHECK(known->change_id()); // Hosts may have later revisions than the backup.
-  CUSTOS_CHECK(known->change_recovery([](auto& setting) { setting.secret_on.clear(); }));
+  CUSTOS_CHECK(known->change_recovery(mark_secret_as_lost));
   CUSTOS_TRY(const auto callers,
              coordinator::administrators::open(
                  store, {{std::string(cluster::first_administrator), role::administrator}}));

@@ -8,11 +8,13 @@ namespace custos::cli {
 struct restored_node {
   std::string name;
   std::string url;
+  std::string ca_pem; ///< For a trial, this is not the CA of the backup.
 };
 
 struct restored_inventory {
   std::string cluster;                ///< The id of the restored cluster in the inventory.
   std::vector<std::string> old_names; ///< The names and addresses under which hosts know its nodes.
+  std::vector<std::string> old_urls;  ///< Those of the nodes in the backup.
   std::vector<rocksdb::kv_entry> entries;
 };
 

@@ -3,6 +3,7 @@
 #include "actors/coordinator/changes/journal.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
+#include "cli/confirm.hpp"
 #include "cli/readable.hpp"
 #include "cli/session.hpp"
 
@@ -47,19 +48,32 @@ result<bj::value> list_numbered_changes(session& s) {
                       : bj::value(std::move(rows));
 }
 
+std::string describe_undo(const session& s, const std::string& start, const bj::object& answer) {
+  auto out = start + ", which " + text::printable(text_of_change(s, answer)) + ".";
+  for (const auto& sentence : json::texts_of(answer, "effect"))
+    out += "\n" + text::printable(sentence);
+  return out;
+}
+
 result<bj::value> undo_numbered_change(session& s, const undo_arguments& a) {
   if (a.number == 0)
     return list_numbered_changes(s);
   const auto number = std::to_string(a.number);
-  CUSTOS_TRY(auto answer,
-             s.ask(a.dry_run ? "GET" : "POST", numbered_changes_path + "/" + number + "/undo"));
+  const auto path = numbered_changes_path + "/" + number + "/undo";
+  // A wrong number is easily typed, and only its description shows that.
+  if (!a.dry_run && asks_at_terminal(s, false)) {
+    CUSTOS_TRY(const auto preview, s.ask("GET", path));
+    CUSTOS_CHECK(confirm_at_terminal(
+        s, false,
+        describe_undo(s, "This would reverse change " + number, json::object_in(preview)) +
+            "\nMake this change?"));
+  }
+  CUSTOS_TRY(auto answer, s.ask(a.dry_run ? "GET" : "POST", path));
   if (s.options().output == "json" || !answer.is_object())
     return answer;
-  auto out = (a.dry_run ? "This would reverse change " : "Reversed change ") + number + ", which " +
-             text::printable(text_of_change(s, answer.get_object())) + ".";
-  for (const auto& sentence : json::texts_of(answer.get_object(), "effect"))
-    out += "\n" + text::printable(sentence);
-  return bj::value(out);
+  return bj::value(
+      describe_undo(s, (a.dry_run ? "This would reverse change " : "Reversed change ") + number,
+                    answer.get_object()));
 }
 
 } // namespace

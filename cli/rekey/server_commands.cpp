@@ -1,11 +1,17 @@
 // custos server remove: takes a server's node and coordinator out of the site.
 
+#include "actors/coordinator/people/key_list_calls.hpp"
+#include "adapters/json/member.hpp"
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/cluster/listings.hpp"
 #include "cli/cluster/node_names.hpp"
+#include "cli/confirm.hpp"
+#include "cli/coordinator/outliving_access.hpp"
+#include "cli/disaster/disaster_commands.hpp"
 #include "cli/readable.hpp"
 #include "cli/rekey/key_switch.hpp"
 #include "cli/rekey/rekey_command.hpp"
+#include "cli/since.hpp"
 #include "cli/warn.hpp"
 
 namespace custos::cli {
@@ -31,6 +37,27 @@ bool has_successor(const protocol::coordinator_list& group) {
   return group.coordinators.size() > (group.log == "etcd" ? 1U : 2U);
 }
 
+/// Returns a warning for each thing that root on the server has made and that still gives access.
+std::vector<std::string> left_by_root(session& s, const std::string& server) {
+  const auto root = std::string(protocol::root_login_prefix) + server;
+  auto out = outliving_access(s, root);
+  const auto people = s.ask("GET", std::string("/api/custos/v1/administrators"));
+  if (!people || !people->is_array()) {
+    out.push_back("check `custos admin list --keys` for keys that " + root + " has made");
+    return out;
+  }
+  for (const auto& person : people->get_array())
+    for (const auto& key : json::array_of(json::object_in(person), "keys"))
+      if (json::text_of(json::object_in(key), "by") == root)
+        out.push_back(coordinator::outliving_key_warning(
+            {.name = "",
+             .owner = json::text_of(json::object_in(person), "name"),
+             .key_id = json::text_of(json::object_in(key), "id"),
+             .by = root,
+             .since = unix_time_of(json::text_of(json::object_in(key), "since")).value_or(0)}));
+  return out;
+}
+
 result<bj::value> remove_server(session& s, const std::string& name) {
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(const auto group, read_coordinators(s));
@@ -52,6 +79,13 @@ result<bj::value> remove_server(session& s, const std::string& name) {
                                 ? "Stop it, and run the command again"
                                 : "No other one can take over, so switch it off and run `custos "
                                   "recover` on the server that stays"));
+  if (std::ranges::any_of(nodes.members,
+                          [&name](const auto& one) { return one.node == name && one.is_up(); }))
+    CUSTOS_CHECK(
+        confirm_at_terminal(s, false,
+                            "The server " + name +
+                                " is running. Its removal cannot be undone, and it can join again "
+                                "only after `custos server set-aside`."));
   // The server may have the keys of that rekey already.
   CUSTOS_CHECK(forget_interrupted_rekey(s.options().context));
   if (has_node)
@@ -59,6 +93,8 @@ result<bj::value> remove_server(session& s, const std::string& name) {
   CUSTOS_CHECK(await_inventory_without(s, name));
   if (has_coordinator)
     CUSTOS_CHECK(s.ask_and_warn("DELETE", coordinators_route + "/" + segment(name)));
+  for (const auto& warning : left_by_root(s, name))
+    s.warn(warning);
   warn("The disk of " + name +
        " still has the site's keys. Erase it, or if it may be in other hands, run `custos cluster "
        "rekey`.");
@@ -76,6 +112,7 @@ void add_server_commands(command_set& commands) {
       group, "remove", "Remove a server that is lost or retired, and withdraw its access",
       remove_server);
   remove->add_option("NAME", name, "Name of the server")->required();
+  add_set_aside_command(commands, group);
 }
 
 } // namespace custos::cli

@@ -3,9 +3,11 @@
 #include "actors/audit/former_signers.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "cli/warn.hpp"
 #include "messages/config_commands.hpp"
 
 #include <cstdlib>
+#include <unistd.h>
 
 namespace custos::cli {
 
@@ -29,6 +31,15 @@ result<std::filesystem::path> default_settings_folder() {
 }
 
 } // namespace
+
+std::shared_ptr<protocol::era_memory> eras_of_login(const std::filesystem::path& folder) {
+  // A login on a read-only file system works as before, and learns for one command.
+  const bool is_writable = ::access(folder.c_str(), W_OK) == 0;
+  return std::make_shared<protocol::era_memory>(folder / "eras", [is_writable](const error& e) {
+    if (is_writable)
+      warn("the login may forget a restore or a recovery: " + e.field + ": " + e.message);
+  });
+}
 
 std::string selected_site() {
   return environment_value("CUSTOS_SITE");

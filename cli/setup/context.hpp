@@ -2,6 +2,7 @@
 // The stored login: the coordinator's URL and the files that --ca, --cert and --key would name.
 
 #include "cli/session.hpp"
+#include "messages/protocol/era/era_memory.hpp"
 
 #include <filesystem>
 #include <map>
@@ -36,6 +37,9 @@ bool has_identity(const std::filesystem::path& folder);
 void apply_context(const std::filesystem::path& folder, global_options& options);
 /// Does the same with the stored login.
 void apply_stored_context(global_options& options);
+
+/// Returns the eras that the login in this folder has seen. It warns if their file fails.
+std::shared_ptr<protocol::era_memory> eras_of_login(const std::filesystem::path& folder);
 
 /// Returns the replaced certificates that the login trusts for audit logs only, in PEM.
 result<std::string> read_former_signers(const std::filesystem::path& folder);

@@ -67,9 +67,14 @@ result<void> start_first_coordinator(const server_arguments& server,
   global_options options;
   apply_context(context, options);
   session admin(options);
-  CUSTOS_TRY(const auto issued, issue_credentials(admin, first_node_url(address),
-                                                  coordinator_principal, "administrator"));
-  CUSTOS_CHECK(install_client_certificate(server, issued.certificate, issued.private_key));
+  // After an interruption, the coordinator may be running with the key that it already has.
+  if (std::error_code unreadable;
+      !std::filesystem::exists(coordinator_certificate_file, unreadable) ||
+      !std::filesystem::exists(coordinator_key_file, unreadable)) {
+    CUSTOS_TRY(const auto issued, issue_credentials(admin, first_node_url(address),
+                                                    coordinator_principal, "administrator"));
+    CUSTOS_CHECK(install_client_certificate(server, issued.certificate, issued.private_key));
+  }
   CUSTOS_CHECK(enable_coordinator(server));
   CUSTOS_TRY(const auto ca, files::read_text_file(cluster_ca_file, files::pem_file_bytes_max));
   CUSTOS_TRY(const auto own, files::read_text_file(coordinator_data_folder / "coordinator.crt",

@@ -46,7 +46,7 @@ result<void> check_not_there(const std::filesystem::path& path) {
     return {};
   return field_error(errc::already_exists, path,
                      "this belongs to an earlier setup, and is never overwritten. Use another "
-                     "machine, or move it away");
+                     "machine, or run `custos server set-aside --yes`, which deletes nothing");
 }
 
 /// Records the name and the address. Once the node exists, a repeated run must have the same ones.
@@ -62,11 +62,12 @@ result<void> begin_or_continue(const site_arguments& a, const std::filesystem::p
     return make_error(
         errc::already_exists,
         "an earlier run was interrupted. To finish it, run `custos init " + *earlier +
-            "`. To start over before any host has a key, stop both services and move away " +
-            unfinished.string() +
-            ", /etc/custos/{ca.crt,coordinator.key} and /var/lib/custos-{node,coordinator}");
+            "`. To start over before any host has a key, run `custos server set-aside --yes`");
   }
-  CUSTOS_CHECK(check_not_there(context));
+  if (auto is_new = check_not_there(context); !is_new) {
+    is_new.failure().message += ". If it is a login for another site, move it away";
+    return is_new;
+  }
   CUSTOS_CHECK(check_machine_is_new("init"));
   CUSTOS_CHECK(check_address(a.server.address));
   if (has_identity(unfinished))
@@ -194,7 +195,8 @@ result<void> check_machine_is_new(const std::string& command) {
     CUSTOS_CHECK(check_not_there(path));
   if (cluster::is_initialized(node_data_folder))
     return field_error(errc::already_exists, node_data_folder,
-                       "this machine is a node already. `custos " + command + "` needs a new one");
+                       "this machine is a node already. `custos " + command +
+                           "` needs a new one, or `custos server set-aside --yes`");
   return {};
 }
 

@@ -14,14 +14,12 @@
 #include "runtime/program/child_process.hpp"
 
 #include <pwd.h>
+#include <sstream>
 #include <unistd.h>
 
 namespace custos::cli {
 
 namespace {
-
-const std::string coordinator_certificate_file =
-    runtime::machine_path("/etc/custos/coordinator.crt");
 
 std::uint16_t local_coordinator_port() {
   const auto* const demo = runtime::this_demo_machine();
@@ -37,6 +35,37 @@ cluster::node_key_access local_key_access(const std::string& passphrase_file = {
   return cluster::node_key_access_of(node_key_arguments().tcti, passphrase_file);
 }
 
+/// Returns a value from the coordinator's settings file, or an empty text if it has none.
+result<std::string> coordinator_setting(std::string_view name) {
+  if (std::error_code unreadable; !std::filesystem::exists(coordinator_settings_file, unreadable))
+    return std::string();
+  CUSTOS_TRY(const auto text,
+             files::read_text_file(coordinator_settings_file, files::pem_file_bytes_max));
+  std::istringstream in(text);
+  for (auto& item : CLI::ConfigTOML().from_config(in)) {
+    std::ranges::replace(item.name, '_', '-');
+    if (item.name == name && !item.inputs.empty())
+      return item.inputs.front();
+  }
+  return std::string();
+}
+
+/// Opens the protected keys with what the coordinator's service was given, unless the caller has
+/// its own credentials or passphrase.
+result<cluster::key_vault> open_running_vault(const std::string& passphrase_file) {
+  auto access = local_key_access(passphrase_file);
+  access.is_of_service = true;
+  if (access.credentials_dir.empty())
+    access.credentials_dir = runtime::machine_path("/run/credentials/custos-coordinator.service");
+  if (access.passphrase_file.empty()) {
+    CUSTOS_TRY(const auto file, coordinator_setting("node-key-passphrase-file"));
+    // Reading a pipe would take the passphrase from the coordinator's next start.
+    if (std::error_code unreadable; std::filesystem::is_regular_file(file, unreadable))
+      access.passphrase_file = file;
+  }
+  return cluster::key_vault::open(cluster::key_vault::folder_beside(coordinator_key_file), access);
+}
+
 result<void> write_protected_client_key(const crypto::secret_bytes& pem) {
   const auto folder = cluster::key_vault::folder_beside(coordinator_key_file);
   CUSTOS_TRY(auto vault, cluster::key_vault::open(folder, local_key_access()));
@@ -48,9 +77,7 @@ result<void> write_protected_client_key(const crypto::secret_bytes& pem) {
 }
 
 result<http::tls_identity> local_coordinator_identity(const std::string& passphrase_file) {
-  CUSTOS_TRY(const auto vault,
-             cluster::key_vault::open(cluster::key_vault::folder_beside(coordinator_key_file),
-                                      local_key_access(passphrase_file)));
+  CUSTOS_TRY(const auto vault, open_running_vault(passphrase_file));
   CUSTOS_TRY(const auto pem, runtime::read_certificate_file(coordinator_certificate_file));
   return cluster::load_coordinator_client(coordinator_data_folder, pem, coordinator_key_file,
                                           vault);
@@ -151,6 +178,13 @@ result<global_options> as_local_coordinator(const session& s, const std::string&
     CUSTOS_TRY(const auto pem, runtime::read_certificate_file(file));
     CUSTOS_TRY(const auto anchors, crypto::certificates_from_pem(as_bytes(pem)));
     with.trusted_pem += crypto::pem_of_all(crypto::follow_links(anchors, own));
+  }
+  // A company's certificate lacks the address 127.0.0.1, so it is accepted as itself.
+  CUSTOS_TRY(const auto supplied, coordinator_setting("tls-certificate"));
+  if (!supplied.empty()) {
+    CUSTOS_TRY(const auto pem, runtime::read_certificate_file(supplied));
+    CUSTOS_TRY(const auto chain, crypto::certificates_from_pem(as_bytes(pem)));
+    with.trusted_pem += chain.front().pem();
   }
   return out;
 }

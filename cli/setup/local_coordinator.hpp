@@ -7,6 +7,8 @@
 namespace custos::cli {
 
 inline const std::string cluster_ca_file = runtime::machine_path("/etc/custos/ca.crt");
+inline const std::string coordinator_certificate_file =
+    runtime::machine_path("/etc/custos/coordinator.crt");
 inline const std::string coordinator_key_file =
     runtime::machine_path("/etc/custos/coordinator.key");
 inline const std::string coordinator_settings_file =

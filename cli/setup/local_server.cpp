@@ -42,6 +42,10 @@ bool server_arguments::uses_tpm() const {
                                  std::filesystem::exists("/dev/tpmrm0", unreadable)));
 }
 
+bool is_root_on_server() {
+  return ::geteuid() == 0 && ::access(node_data_folder.c_str(), F_OK) == 0;
+}
+
 result<void> check_installed(const std::string& program) {
   std::error_code unreadable;
   if (const auto file = runtime::machine_path("/etc/custos/" + program + ".toml");

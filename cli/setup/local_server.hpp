@@ -32,6 +32,8 @@ struct server_arguments {
   [[nodiscard]] bool uses_tpm() const;
 };
 
+bool is_root_on_server();
+
 /// Fails unless the caller is root and the package custos-`program` is installed.
 result<void> check_installed(const std::string& program);
 

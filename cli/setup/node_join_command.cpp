@@ -24,9 +24,11 @@ struct node_join_arguments {
 result<boost::json::value> join_as_node(session& s, const node_join_arguments& a) {
   CUSTOS_CHECK(check_installed("node"));
   if (cluster::is_initialized(node_data_folder))
-    return field_error(errc::already_exists, node_data_folder,
-                       "this machine is a node already. To start it, run `systemctl enable --now "
-                       "custos-node`");
+    return field_error(
+        errc::already_exists, node_data_folder,
+        "this machine is a node already. If it was removed, or the site was restored "
+        "or recovered without it, run `custos server set-aside` first. Otherwise "
+        "start it with `systemctl enable --now custos-node`");
   CUSTOS_TRY(const auto token, runtime::read_token_argument(a.token, runtime::token_use::server));
   CUSTOS_CHECK(check_address(a.server.own_address()));
   cluster::node_request request;

@@ -85,7 +85,8 @@ bool holds_sealed_values(const cluster::config_object& object) {
 result<std::string> back_up_cluster(const cluster::cluster_keys& keys,
                                     const cluster::sealer& data_keys, const config_state& state,
                                     const std::vector<addressee>& to, crypto::unix_seconds now,
-                                    std::string_view key_register) {
+                                    std::string_view key_register,
+                                    std::optional<place_in_history> history) {
   CUSTOS_CHECK(check_sealed_values(data_keys, state));
   auto about = begun(content_kind::cluster, keys.cluster_name, now);
   about.cluster_id = keys.cluster_id;
@@ -93,6 +94,7 @@ result<std::string> back_up_cluster(const cluster::cluster_keys& keys,
   about.fingerprint = state.fingerprint();
   about.objects = counts_of(state);
   about.signer = keys.ca_certificate;
+  about.history = std::move(history);
   const auto secrets = cluster::serialize(keys);
   const auto ring = cluster::serialize(data_keys.ring());
   const auto image = cluster::encode_state(state);

@@ -33,7 +33,8 @@ result<std::string> back_up_cluster(const cluster::cluster_keys& keys,
                                     const cluster::sealer& data_keys,
                                     const cluster::config_state& state,
                                     const std::vector<addressee>& to, crypto::unix_seconds now,
-                                    std::string_view key_register = {});
+                                    std::string_view key_register = {},
+                                    std::optional<place_in_history> history = {});
 
 /// Reads every object and verifies it all against the description: fingerprint, revision, counts,
 /// cluster, and that the signer is the CA of the keys inside; then that every sealed value opens.

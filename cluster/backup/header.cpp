@@ -47,6 +47,10 @@ bj::object json_of(const description& d) {
     out["cluster_id"] = d.cluster_id;
     out["revision"] = d.revision;
   }
+  if (d.history)
+    out["history"] = bj::object{{"era", d.history->era.number},
+                                {"ended", bj::value_from(d.history->era.ended)},
+                                {"position", d.history->position}};
   return out;
 }
 
@@ -133,6 +137,22 @@ result<std::map<std::string, std::uint64_t>> read_counts(json::object o) {
   return out;
 }
 
+result<place_in_history> read_history(json::object o) {
+  place_in_history out;
+  CUSTOS_TRY(out.era.number, o.integer("era", 0, INT32_MAX));
+  CUSTOS_TRY(const auto ended, o.array("ended", protocol::ended_eras_max));
+  for (const auto& item : ended) {
+    CUSTOS_TRY(auto id, item.as_string(id_digits));
+    if (!text::is_lower_hex(id, id_digits))
+      return expected(o.path() + "/ended", "the ids of clusters");
+    out.era.ended.push_back(std::move(id));
+  }
+  CUSTOS_TRY(const auto position, o.integer("position", 0, number_max));
+  out.position = static_cast<std::uint64_t>(position);
+  CUSTOS_CHECK(o.finish());
+  return out;
+}
+
 result<description> read_description(json::object o) {
   description out;
   CUSTOS_TRY(const auto kind, o.string("kind", text_bytes_max));
@@ -157,6 +177,10 @@ result<description> read_description(json::object o) {
     CUSTOS_TRY(out.cluster_id, hex_member(o, "cluster_id", id_digits));
     CUSTOS_TRY(const auto revision, o.integer("revision", 0, number_max));
     out.revision = static_cast<std::uint64_t>(revision);
+    CUSTOS_TRY(auto history, o.optional_child("history"));
+    if (history) {
+      CUSTOS_TRY(out.history, read_history(*std::move(history)));
+    }
   }
   CUSTOS_CHECK(o.finish());
   return out;

@@ -7,9 +7,11 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "messages/error.hpp"
+#include "messages/protocol/era/era.hpp"
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +34,12 @@ inline constexpr std::size_t file_bytes_max = header_bytes_max + sealed_bytes_ma
 enum class content_kind : std::uint8_t { cluster = 1, coordinator };
 std::string_view to_string(content_kind kind);
 
+/// What orders the backups of a site without a clock.
+struct place_in_history {
+  protocol::era_facts era;
+  std::uint64_t position = 0; ///< The last entry of the era's log that the backup has.
+};
+
 /// What is in a backup and where it comes from.
 struct description {
   content_kind kind = content_kind::cluster;
@@ -45,6 +53,7 @@ struct description {
   std::map<std::string, std::uint64_t> objects; ///< how many there are of each kind
   crypto::certificate
       signer; ///< its key signs: the cluster's CA, or the coordinator's TLS identity
+  std::optional<place_in_history> history = {}; ///< Releases up to 8cfeb8a1 cannot read it.
 };
 
 /// The part behind the header.

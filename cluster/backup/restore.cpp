@@ -1,5 +1,6 @@
 #include "cluster/backup/restore.hpp"
 
+#include "cluster/store/era_file.hpp"
 #include "cluster/store/node_store.hpp"
 #include "cluster/store/register_place.hpp"
 #include "cluster/store/start_note.hpp"
@@ -60,6 +61,7 @@ result<cluster::cluster_keys> restore_cluster(const restore_options& options,
   node.before_naming = [&]() -> result<void> {
     if (!content.key_register.empty())
       CUSTOS_CHECK(restore_register(options.data_dir, content.key_register));
+    CUSTOS_CHECK(cluster::begin_era(options.data_dir, keys, options.era));
     return cluster::leave_start_note(options.data_dir, keys.cluster_id, "cluster.restore",
                                      "from a backup of cluster " + content.keys.cluster_id);
   };

@@ -12,6 +12,7 @@ struct restore_options {
   std::filesystem::path data_dir;
   cluster::node_request node;              ///< the first node of the new cluster
   cluster::node_key_request node_key = {}; ///< how the node keeps its secrets
+  protocol::era_facts era = {1};           ///< The era that begins.
 };
 
 /// Makes the first node of a new cluster out of the content of an old one: everything is the same

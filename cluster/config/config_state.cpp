@@ -82,6 +82,14 @@ crypto::sha256_digest config_state::fingerprint_with(const planned_change* chang
   return crypto::sha256(all.take());
 }
 
+crypto::sha256_digest config_state::decisions_hash() const {
+  octet_writer all;
+  all(revision_);
+  for (const auto kind : {object_kind::host, object_kind::quarantine, object_kind::key_policy})
+    all(table(kind).hash());
+  return crypto::sha256(all.take());
+}
+
 crypto::sha256_digest config_state::state_hash() const {
   const auto fingerprint = crypto::from_hex(fingerprint_);
   assert(fingerprint.ok());

@@ -92,6 +92,8 @@ public:
   [[nodiscard]] std::uint64_t applied_index() const { return applied_; }
   /// Over everything that replicas must agree on at one applied index, which itself is not in it.
   [[nodiscard]] crypto::sha256_digest state_hash() const;
+  /// Returns a digest that changes with everything but the boots of hosts and the uses of keys.
+  [[nodiscard]] crypto::sha256_digest decisions_hash() const;
 
   /// nullptr if there is no such object.
   [[nodiscard]] const stored_object* find(object_kind kind, std::string_view name) const;

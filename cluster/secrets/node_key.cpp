@@ -37,7 +37,8 @@ result<crypto::secret_bytes> from_credential(const record& r, const node_key_acc
                                       .what = "credential",
                                       .bytes_min = credential_bytes_min,
                                       .bytes_max = credential_bytes_max,
-                                      .root_group_may_read = true}));
+                                      .root_group_may_read = true,
+                                      .root_accepts_any_owner = access.is_of_service}));
   return crypto::hkdf_sha256(secret.reveal_secret(), r.salt, as_bytes(derivation), node_key_bytes);
 }
 
@@ -55,7 +56,8 @@ result<crypto::secret_bytes> read_passphrase(const node_key_access& access, std:
                                       .what = "passphrase",
                                       .bytes_max = passphrase_bytes_max + 2,
                                       .root_group_may_read = true, // it may be a credential
-                                      .may_be_stream = true}));
+                                      .may_be_stream = true,
+                                      .root_accepts_any_owner = access.is_of_service}));
   const auto is_break = [](std::uint8_t c) { return c == '\n' || c == '\r'; };
   auto size = text.size();
   for (int i = 0; i < 2 && size > 0 && is_break(text.reveal_secret()[size - 1]); ++i)
@@ -88,7 +90,8 @@ error about_tpm(error e, const record& r) {
                  ". If the machine was changed on purpose, boot it as it was and change the node "
                  "key, or let the node leave and join again";
   else if (e.code == errc::corrupted)
-    e.message += ". The node key is lost: let the node leave and join again";
+    e.message += ". The node key is lost: let the node leave and join again. On the only "
+                 "server, run `custos server set-aside` and `custos restore`";
   else if (e.field == tpm::owner_password_option || e.field == tpm::endorsement_password_option) {
     const std::string hierarchy = e.field == tpm::owner_password_option ? "owner" : "endorsement";
     e.message = "the TPM's " + hierarchy +

@@ -55,6 +55,7 @@ struct node_key_access {
   std::string tcti = "device:/dev/tpmrm0"; ///< as tss2-tctildr takes it
   std::filesystem::path passphrase_file;   ///< or a pipe, as /dev/fd/3
   std::filesystem::path credentials_dir;   ///< $CREDENTIALS_DIRECTORY
+  bool is_of_service = false;              ///< Root reads the files that a service's user owns.
 };
 
 struct node_key_request {

@@ -3,7 +3,9 @@
 #include "cluster/log/replicated_log.hpp"
 #include "cluster/replica/member_info.hpp"
 #include "cluster/replica/raft_store.hpp"
+#include "cluster/store/era_file.hpp"
 #include "cluster/store/start_note.hpp"
+#include "messages/protocol/era/era_memory.hpp"
 
 namespace custos::cluster {
 
@@ -40,6 +42,17 @@ result<raft::entry> entry_for_sole_member(const replica::stored_replica& found) 
                      std::make_shared<const raft::membership>(alone)};
 }
 
+/// Returns an era that ends this one, and any that has ended it.
+protocol::era_facts era_after(const std::filesystem::path& data_dir, const std::string& id) {
+  protocol::era_facts out;
+  const protocol::era_memory known(era_file(data_dir, id));
+  for (const auto& one : known.all())
+    if (one->id == id || one->facts.has_ended(id))
+      out.end(one->id, one->facts);
+  out.end(id, {});
+  return out;
+}
+
 } // namespace
 
 result<void> make_sole_member(const std::filesystem::path& data_dir,
@@ -59,6 +72,7 @@ result<void> make_sole_member(const std::filesystem::path& data_dir,
   CUSTOS_CHECK(add_cluster_keys(batch, keys, node->seals()->ring()));
   CUSTOS_CHECK(leave_start_note(data_dir, keys.cluster_id, "cluster.continue_alone",
                                 recovery_detail(found, node->keys()->cluster_id)));
+  CUSTOS_CHECK(begin_era(data_dir, keys, era_after(data_dir, node->keys()->cluster_id)));
   return node->store()->write(batch);
 }
 

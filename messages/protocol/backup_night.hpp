@@ -8,6 +8,11 @@ namespace custos::protocol {
 /// With this parameter, a backup does not count until its receipt arrives.
 inline constexpr const char* sends_receipt_parameter = "sends-receipt";
 inline constexpr const char* cluster_receipts_path = "/cluster/v1/backup/receipts";
+inline constexpr const char* backup_mark_path = "/cluster/v1/backup/mark";
+/// A node also seals a backup for the public key in this parameter, DER in base64url.
+inline constexpr const char* also_for_parameter = "also-for";
+/// With this parameter, a coordinator also seals a backup for the site's recovery key.
+inline constexpr const char* with_recovery_parameter = "with-recovery";
 /// A backup_night in the node's data folder, which no coordinator has received.
 inline constexpr const char* unreported_night_file = "unreported-night";
 inline constexpr std::size_t night_problem_bytes_max = 400;
@@ -19,8 +24,10 @@ struct backup_night {
   bool is_stored = false; ///< Both files were written and read back.
   std::string problem;    ///< If the files are stored, a later step such as the hook has failed.
   bool is_hook_running = false; ///< Another report follows, unless the program is ended first.
+  bool is_copied = false; ///< Both files are at the site's destination, or a hook has succeeded.
   friend bool operator==(const backup_night&, const backup_night&) = default;
 };
-BOOST_DESCRIBE_STRUCT(backup_night, (), (server, at, is_stored, problem, is_hook_running))
+BOOST_DESCRIBE_STRUCT(backup_night, (),
+                      (server, at, is_stored, problem, is_hook_running, is_copied))
 
 } // namespace custos::protocol

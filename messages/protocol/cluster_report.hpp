@@ -53,13 +53,17 @@ struct cluster_report {
   std::optional<backup_night> unreported_night; ///< The last daily backup on the node's server.
   /// The native providers with a primary key in use that the node's newest backup lacks, if any.
   std::optional<std::vector<std::string>> not_in_backup;
+  std::optional<std::int64_t> era;   ///< The number of the node's era, unless it is the first.
+  std::optional<bool> has_ended_era; ///< A restore or a recovery has gone on without this node.
+  /// The ids of the site's other eras that have not been ended, if there are any.
+  std::optional<std::vector<std::string>> rival_eras;
 };
 BOOST_DESCRIBE_STRUCT(cluster_report, (),
                       (cluster_id, cluster_name, node, id, role, leader, term, committed_index,
                        applied_index, revision, fingerprint, state_hash, version, common_version,
                        problem, log, log_moves, log_problem, members, serving_problem,
                        disk_free_percent, last_backup, data_keys, last_stored_backup, time,
-                       unreported_night, not_in_backup))
+                       unreported_night, not_in_backup, era, has_ended_era, rival_eras))
 inline bool keeps_empty(const cluster_report& report, const void* member) {
   return member != &report.serving_problem && member != &report.last_backup &&
          member != &report.data_keys && member != &report.last_stored_backup &&

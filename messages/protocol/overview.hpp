@@ -50,12 +50,13 @@ struct authority_overview {
   std::optional<std::string> rekey_unknown; ///< The reason, if no node has reported on the rekey.
   std::optional<std::vector<std::string>> not_in_backup; ///< As in cluster_report.
   std::optional<std::vector<lockout>> held_keys_locked;  ///< By the keys that hosts report.
+  std::optional<std::vector<std::string>> rival_eras;    ///< As in cluster_report.
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
                       (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
                        strict_changes, key_providers_unknown, locked_out, locked_out_unknown,
                        unmatched, last_stored_backup, refused_keys, is_rekeying, rekey_unknown,
-                       not_in_backup, held_keys_locked))
+                       not_in_backup, held_keys_locked, rival_eras))
 
 /// In `examples`, the results of boot checks have this prefix, and states have none.
 inline constexpr std::string_view boot_examples_prefix = "boot-";
@@ -82,8 +83,12 @@ struct daily_backups_overview {
   std::vector<backup_night> nights = {};   ///< The last one of each server.
   /// The servers that stored the secret when they were removed.
   std::optional<std::vector<std::string>> secret_on_removed = {};
+  std::optional<std::string> destination = {}; ///< The URL to which the servers copy backups.
+  /// When a backup last left the servers, or 0. An earlier release sends none.
+  std::optional<std::int64_t> last_copy = {};
 };
-BOOST_DESCRIBE_STRUCT(daily_backups_overview, (), (are_on, secret_on, nights, secret_on_removed))
+BOOST_DESCRIBE_STRUCT(daily_backups_overview, (),
+                      (are_on, secret_on, nights, secret_on_removed, destination, last_copy))
 
 /// A coordinator's key that lies on a server, although no coordinator uses it.
 struct stray_key {

@@ -1,11 +1,13 @@
 #include "runtime/coordinator/coordinator_process.hpp"
 
 #include "actors/audit/audit_actor.hpp"
+#include "actors/audit/changes/logged_change.hpp"
 #include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/api/openapi.hpp"
 #include "actors/coordinator/browsers/browser_calls.hpp"
 #include "actors/coordinator/coordinator_actor.hpp"
 #include "actors/coordinator/rekey/key_history.hpp"
+#include "actors/coordinator/servers/backup_destination.hpp"
 #include "actors/coordinator/status/finding_board.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
 #include "actors/gateway/serving/call_record.hpp"
@@ -54,6 +56,13 @@ void seal_second_factors(const coordinator::rooms& in) {
     log_warning("coordinator.factors_not_sealed", {{"detail", sealed.failure().message}});
 }
 
+/// Returns whether the record is of a change that a backup should have. Backups themselves are not.
+bool needs_backup(const audit_record& record) {
+  const audit::logged_change change{"", record.actor, "", record.action, record.object, {}};
+  return audit::is_change("", record) && !audit::is_routine(change) &&
+         !record.action.ends_with("backup");
+}
+
 } // namespace
 
 struct coordinator_process final : server_threads, coordinator_identities {
@@ -71,7 +80,7 @@ struct coordinator_process final : server_threads, coordinator_identities {
   coordinator::coordinator_ports ports();
   result<void> start_actor();
   coordinator::coordinator_dependencies dependencies();
-  [[nodiscard]] result<std::string> back_up(const crypto::key& recipient,
+  [[nodiscard]] result<std::string> back_up(const std::vector<crypto::key>& to,
                                             bool with_principal) const;
   void announce_coordinators();
   void add_metrics();
@@ -103,10 +112,13 @@ struct coordinator_process final : server_threads, coordinator_identities {
   std::vector<crypto::certificate> ca_links;
   std::vector<crypto::certificate> audit_signers;
 
+  std::unique_ptr<coordinator_era> era;
   std::unique_ptr<member_clients> clients;
 
   std::unique_ptr<webhook> hook; ///< null: none
   std::unique_ptr<last_backup> backed_up;
+  std::atomic<std::uint64_t> changes_for_backup = 0;
+  coordinator::factor_seals seals;
   std::shared_ptr<coordinator::finding_board> judged =
       std::make_shared<coordinator::finding_board>();
   std::atomic<bool> scraped = false; ///< since members were last asked for the sake of it
@@ -128,7 +140,9 @@ result<void> coordinator_process::open_state() {
   CUSTOS_TRY(auto opened, coordinator::inventory::open(store));
   known = std::move(opened);
   backed_up = std::make_unique<last_backup>(options.data_dir);
-  clients = std::make_unique<member_clients>(pool, host_pool, towards_members, known, seat.may_act);
+  era = std::make_unique<coordinator_era>(directory, anchors, known);
+  clients =
+      std::make_unique<member_clients>(pool, host_pool, towards_members, known, seat.may_act, *era);
   access_options who;
   who.issuer_files = options.issuers;
   for (const auto& name : options.auditors)
@@ -138,7 +152,7 @@ result<void> coordinator_process::open_state() {
   std::vector<crypto::key> sealing{signing.private_key};
   if (former_signing_key)
     sealing.push_back(*former_signing_key);
-  who.seals = coordinator::factor_seals(sealing);
+  who.seals = seals = coordinator::factor_seals(sealing);
   who.sessions.idle_s = options.session_idle_s;
   who.sessions.life_s = options.session_life_s;
   CUSTOS_TRY(access, coordinator_access::open(who, store, pool, now));
@@ -188,7 +202,7 @@ result<void> coordinator_process::open_state() {
 
 /// The inventory is small: this takes milliseconds. An identity that was given belongs to whoever
 /// gave it, and so do the certificates that calls are made with.
-result<std::string> coordinator_process::back_up(const crypto::key& recipient,
+result<std::string> coordinator_process::back_up(const std::vector<crypto::key>& to,
                                                  bool with_principal) const {
   backup::coordinator_content content;
   CUSTOS_TRY(content.entries, known->entries());
@@ -206,7 +220,7 @@ result<std::string> coordinator_process::back_up(const crypto::key& recipient,
   }
   CUSTOS_TRY(const auto chain, crypto::certificates_from_pem(as_bytes(own.certificate_chain_pem)));
   return backup::back_up_coordinator({options.name, chain.front(), own.private_key}, content,
-                                     {recipient}, now());
+                                     {to.begin(), to.end()}, now());
 }
 
 coordinator::coordinator_ports coordinator_process::ports() {
@@ -219,9 +233,9 @@ coordinator::coordinator_ports coordinator_process::ports() {
   p.resume_read = std::bind_front(&worker::post, &readers);
   p.begin_in_group = std::bind_front(&worker::try_post, &group_changes);
   p.joining = joining;
-  p.make_backup = [this](const crypto::key& recipient, bool with_principal,
+  p.make_backup = [this](const std::vector<crypto::key>& to, bool with_principal,
                          const std::function<void(result<std::string>)>& done) {
-    done(back_up(recipient, with_principal));
+    done(back_up(to, with_principal));
   };
   p.count_backup = [this](bool is_stored) {
     is_stored ? backed_up->stored(now()) : backed_up->made(now());
@@ -232,7 +246,13 @@ coordinator::coordinator_ports coordinator_process::ports() {
     return coordinator::image_document{read.image.name, read.image.version,
                                        cluster::write_object(read.image)};
   };
-  p.audit = [write_audit = audit::recorder_of(audit, audit_inbox)](audit_record record) {
+  p.seals = seals;
+  p.backup_mark = [this, start = crypto::hex(crypto::random_bytes(8))] {
+    return start + "-" + std::to_string(changes_for_backup);
+  };
+  p.audit = [this, write_audit = audit::recorder_of(audit, audit_inbox)](audit_record record) {
+    if (needs_backup(record))
+      ++changes_for_backup;
     write_audit(std::move(record), nullptr);
   };
   p.open_changes = open_changes;
@@ -272,6 +292,8 @@ coordinator::coordinator_dependencies coordinator_process::dependencies() {
   given.each_round = [this](const coordinator::rooms& in) {
     dated.replace(in);
     seal_second_factors(in);
+    if (const auto sealed = coordinator::seal_destination_again(in); !sealed)
+      log_warning("coordinator.destination_not_sealed", {{"detail", sealed.failure().message}});
     clients->outbound().forget_removed();
   };
   given.announce = [this] { announce_coordinators(); };
@@ -301,7 +323,7 @@ void coordinator_process::announce_coordinators() {
   const auto& name = options.addresses.front();
   const bool has_moved = std::ranges::count(server_certificate.dns_names(), name) == 0 &&
                          std::ranges::count(server_certificate.ip_addresses(), name) == 0;
-  if (seat.may_act())
+  if (seat.may_act() && !era->ended())
     clients->outbound().announce(seat.group->status(), has_moved);
 }
 
@@ -350,7 +372,15 @@ result<void> coordinator_process::listen() {
                                     coordinator::with_browser_calls(std::move(serve)));
   auto handle =
       with_health_check([this] { return audit_gauges->writable.load(); }, std::move(serve));
-  CUSTOS_TRY(https, http::server::listen(pool, std::move(o), std::move(handle)));
+  const auto nodes = [this] {
+    std::vector<coordinator::member> all;
+    for (const auto& cluster : known->clusters())
+      if (cluster.type == coordinator::cluster_type::trust_authority)
+        std::ranges::move(known->members(cluster.id), std::back_inserter(all));
+    return clients->targets_of(all);
+  };
+  CUSTOS_TRY(https,
+             http::server::listen(pool, std::move(o), era->around(nodes, std::move(handle))));
   CUSTOS_CHECK(http::accept_reversed(*https, towards_members,
                                      [this](const auto& host, std::string_view remote) {
                                        return clients->outbound().find(host.pem(), remote);
@@ -359,7 +389,7 @@ result<void> coordinator_process::listen() {
   add_metrics();
   const auto ready = [this] {
     readiness state;
-    state.ready = audit_gauges->writable;
+    state.ready = audit_gauges->writable && !era->ended();
     state.details = {{"name", options.name},
                      {"role", "active"},
                      {"audit", audit_gauges->writable ? "ok" : "cannot be written"}};
@@ -372,7 +402,8 @@ result<void> coordinator_process::listen() {
     CUSTOS_CHECK(people->check_not_ended(peer));
     return key_lists->admit(peer, now());
   };
-  CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, ready, check_client));
+  CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, ready, check_client,
+                                   towards_members.certificate_chain_pem));
   CUSTOS_TRY(hook, webhook::start(pool, options.webhook, events->hub(), now));
   begin_to_serve();
   CUSTOS_CHECK(start_actor());

@@ -20,7 +20,7 @@ error no_longer_active() {
   return make_error(errc::unavailable, "this coordinator is no longer the active one. Try again");
 }
 
-result<std::shared_ptr<http::client>> member_clients::connect(const coordinator::member& to) const {
+result<coordinator::member_client> member_clients::connect(const coordinator::member& to) const {
   CUSTOS_TRY(const auto certificates, crypto::certificates_from_pem(as_bytes(to.certificate)));
   http::client_options o;
   for (const auto& c : certificates) {
@@ -31,12 +31,15 @@ result<std::shared_ptr<http::client>> member_clients::connect(const coordinator:
   }
   o.identity = identity_;
   o.idle_timeout = member_idle_time;
-  if (!known_->cluster(to.cluster, coordinator::cluster_type::trusted))
-    return http::client::create(pool_, std::move(o));
+  if (!known_->cluster(to.cluster, coordinator::cluster_type::trusted)) {
+    CUSTOS_TRY(auto plain, http::client::create(pool_, std::move(o)));
+    return era_.towards_node(std::move(plain));
+  }
   // A node that is slow to connect is passed over for the next. Nobody stands in for a host, and
   // handshakes with thousands wait for each other: to give one up and begin anew makes all later.
   o.connect_timeout = whole_call;
-  return http::client::create(host_pool_, std::move(o));
+  CUSTOS_TRY(auto plain, http::client::create(host_pool_, std::move(o)));
+  return coordinator::member_client(std::bind_front(&http::client::send, std::move(plain)));
 }
 
 coordinator::member_client member_clients::call_listener(const coordinator::member& to) {
@@ -52,7 +55,7 @@ coordinator::member_client member_clients::call_listener(const coordinator::memb
       return done(made.failure());
     outbound_.add_withdrawn_keys(call);
     call.url = base + call.url;
-    (*made)->send(std::move(call), std::move(done));
+    (*made)(std::move(call), std::move(done));
   };
 }
 
@@ -68,10 +71,13 @@ member_clients::kept member_clients::make(const coordinator::member& to) {
   const auto silent = std::make_shared<std::atomic<bool>>(false);
   const auto send = std::make_shared<const coordinator::member_client>(
       to.url == protocol::outbound_url ? call_outbound(to) : call_listener(to));
+  const bool is_host = known_->cluster(to.cluster, coordinator::cluster_type::trusted).ok();
   return {to,
-          [this, send, silent](http::call call, http::client::callback done) {
+          [this, send, silent, is_host](http::call call, http::client::callback done) {
             if (!may_act_())
               return done(no_longer_active());
+            if (auto why = is_host ? era_.ended() : std::nullopt)
+              return done(*std::move(why));
             (*send)(std::move(call), [silent, done = std::move(done)](auto answer) {
               *silent = !answer;
               done(std::move(answer));

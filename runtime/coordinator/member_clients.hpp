@@ -6,6 +6,7 @@
 
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "actors/coordinator/inventory/inventory.hpp"
+#include "runtime/coordinator/coordinator_era.hpp"
 #include "runtime/coordinator/outbound_hosts.hpp"
 
 #include <map>
@@ -24,9 +25,11 @@ public:
   /// Hosts are called on the threads of `host_pool`, all others on those of `pool`. `identity` is
   /// shown to members. `known` says who still is one. No call is made once `may_act` is false.
   member_clients(http::io_pool& pool, http::io_pool& host_pool, http::tls_identity identity,
-                 std::shared_ptr<const coordinator::inventory> known, std::function<bool()> may_act)
+                 std::shared_ptr<const coordinator::inventory> known, std::function<bool()> may_act,
+                 coordinator_era& era)
       : pool_(pool), host_pool_(host_pool), identity_(std::move(identity)),
-        known_(std::move(known)), may_act_(std::move(may_act)), outbound_(pool, known_) {}
+        known_(std::move(known)), may_act_(std::move(may_act)), era_(era), outbound_(pool, known_) {
+  }
 
   /// How each of them is called.
   std::vector<coordinator::fan_out_call::target>
@@ -41,7 +44,7 @@ private:
     std::shared_ptr<std::atomic<bool>> silent; ///< its last call got no answer
   };
 
-  [[nodiscard]] result<std::shared_ptr<http::client>> connect(const coordinator::member& to) const;
+  [[nodiscard]] result<coordinator::member_client> connect(const coordinator::member& to) const;
   [[nodiscard]] kept make(const coordinator::member& to);
   [[nodiscard]] coordinator::member_client call_listener(const coordinator::member& to);
   [[nodiscard]] coordinator::member_client call_outbound(const coordinator::member& to);
@@ -52,6 +55,7 @@ private:
   const http::tls_identity identity_;
   const std::shared_ptr<const coordinator::inventory> known_;
   const std::function<bool()> may_act_;
+  coordinator_era& era_;
   outbound_hosts outbound_;
   std::mutex mutex_;
   std::map<std::string, kept> kept_; ///< by "cluster/id"

@@ -16,6 +16,7 @@
 #include "adapters/net/lookups.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/era/era_client.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
 #include "runtime/host/boot_records.hpp"
@@ -91,6 +92,7 @@ struct host_process final : server_threads {
   refusal_log refusals{"host.refused", pool, now};
   std::shared_ptr<rocksdb::kv_store> store;
   std::unique_ptr<host_managers> managers;
+  std::shared_ptr<protocol::era_memory> eras;
   managed_tpm_api tpm;
   host_agent_api agent;
   host_keys_api keys;
@@ -236,6 +238,7 @@ result<bj::object> host_process::identity() {
   return bj::object{{"host", options.name},
                     {"services", bj::parse(host::services_document(applied.services))},
                     {"addresses", look_up_nodes(applied.services)},
+                    {"eras", eras->request_header()},
                     {"attestation_key", crypto::base64url(as_bytes(ak))},
                     {"ak_certificate", crypto::base64url(enrolled->certificate)}};
 }
@@ -298,13 +301,19 @@ result<void> host_process::open() {
   given.store = store;
   given.now = now;
   given.clock = clock;
-  given.connect = [this](const std::string& trusted_ca, const http::tls_identity& identity) {
+  eras = std::make_shared<protocol::era_memory>(options.data_dir + "/eras", [](const error& e) {
+    log_warning("host.eras", {{"field", e.field}, {"detail", e.message}});
+  });
+  given.connect =
+      [this](const std::string& trusted_ca,
+             const http::tls_identity& identity) -> result<std::shared_ptr<http::client>> {
     http::client_options c;
     c.trusted_pem = trusted_ca;
     c.identity = identity;
     // Otherwise every burst of requests would need new handshakes.
     c.idle_connections_max = local_socket_options().per_user_max;
-    return http::client::create(pool, std::move(c));
+    CUSTOS_TRY(auto plain, http::client::create(pool, std::move(c)));
+    return protocol::with_eras(std::move(plain), eras, trusted_ca);
   };
   given.report = [this](const host_status& s) { report(s); };
   if (!options.reporting_token.empty())

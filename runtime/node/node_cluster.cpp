@@ -222,6 +222,17 @@ std::optional<error> node_cluster::out_of_service() const {
   return gauges_->in_service == 0 ? std::optional(not_yet()) : std::nullopt;
 }
 
+bool node_cluster::has_all_links() const {
+  return std::ranges::all_of(
+      link_->status(), [](const auto& one) { return one.state == cluster::link::link_state::up; });
+}
+
+void node_cluster::end_service(const error& why) {
+  const std::lock_guard guard(mutex_);
+  if (const auto before = std::exchange(failure_, why); !before || before->message != why.message)
+    log_error("cluster.out_of_service", {{"detail", why.message}});
+}
+
 void node_cluster::on_failure(const cluster::replica_failure& failure) {
   auto why = failure.why;
   if (failure.for_good && why.code == errc::forbidden)

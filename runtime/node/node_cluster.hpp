@@ -96,6 +96,10 @@ public:
   [[nodiscard]] bool leader_known() const { return gauges_->leader_known != 0; }
   [[nodiscard]] bool is_behind() const { return gauges_->behind != 0; }
   [[nodiscard]] std::uint16_t port() const { return link_->port(); }
+  /// Returns whether the link to every other member is up.
+  [[nodiscard]] bool has_all_links() const;
+  /// Refuses all callers with this error from now on, and logs that once.
+  void end_service(const error& why);
   /// Returns the URLs of the other nodes, starting with the one whose name follows this node's.
   [[nodiscard]] std::vector<std::string> other_urls() const;
   /// Returns the name of the member that has this certificate, or an empty text.

@@ -60,13 +60,13 @@ gateway::listener_plan node_process::listeners_at(const host_port& where) {
                                     [this](http::request&& r, const http::responder& respond) {
                                       api->handle(std::move(r), respond);
                                     });
-    return http::server::listen(pool, std::move(o), std::move(handle));
+    return http::server::listen(pool, std::move(o), era->around(std::move(handle)));
   };
   out.start_operations = [this](const http::tls_identity& identity) {
     const auto check_client = [this](const auto& peer) { return api->check_scraper(peer); };
     return start_ops_server(
         pool, options.common, identity, measured, [this] { return current_readiness(); },
-        check_client);
+        check_client, identity.certificate_chain_pem);
   };
   out.api_drain_time = api_drain_time();
   out.operations_drain_time = operations_drain_time;

@@ -20,6 +20,7 @@
 #include "runtime/node/backup_contents.hpp"
 #include "runtime/node/last_answers.hpp"
 #include "runtime/node/node_cluster.hpp"
+#include "runtime/node/node_era.hpp"
 #include "runtime/node/node_process.hpp"
 #include "runtime/node/register_keeper.hpp"
 #include "runtime/program/last_backup.hpp"
@@ -90,6 +91,7 @@ struct node_process final : server_threads {
   class own_keys;
   std::unique_ptr<gateway::key_holder> make_key_holder();
   async<std::string> make_backup(crypto::key recipient, gateway::backup_parts parts);
+  async<std::string> backup_mark();
   async<> count_backup(bool is_stored);
 
   // ---- for the Key Provider Service
@@ -121,6 +123,7 @@ struct node_process final : server_threads {
   std::shared_ptr<audit::open_changes> open_changes;
   std::shared_ptr<attestation::token_keyring_source> token_keys;
   std::unique_ptr<node_cluster> cluster;
+  std::unique_ptr<node_era> era;
   std::atomic<int> exit_code = exit_ok;
   attestation::verifier_shared verifying;
   std::shared_ptr<attestation::record_inbox> record_inbox =

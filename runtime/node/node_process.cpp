@@ -126,6 +126,7 @@ result<void> node_process::open_state() {
   CUSTOS_TRY(this->cluster, node_cluster::open({options.cluster_listen, options.cluster_address,
                                                 options.address, options.etcd},
                                                std::move(d)));
+  CUSTOS_TRY(era, node_era::open(options.data_dir, *store->keys(), peer_pool, *cluster));
   encryption_keys = std::make_unique<cluster::encryption_keys>(store->seals());
   CUSTOS_CHECK(open_host_records(has_run_before));
   CUSTOS_CHECK(open_uses());
@@ -254,6 +255,7 @@ result<void> node_process::start_gateway() {
   CUSTOS_TRY(const auto api_port, open_gateway(*where));
   begin_to_serve();
   cluster->begin(*calls, api_port);
+  era->keep_exchanging();
   audit_shipping->start();
   // Keys and hosts may have been revoked while this node was down. Callers wait in the backlog.
   cluster->catch_up();

@@ -1,6 +1,7 @@
 #include "actors/attestation/token/token_renewal.hpp"
 #include "actors/keyprovider/register/register_listing.hpp"
 #include "adapters/async/scope.hpp"
+#include "adapters/text/strings.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_preview.hpp"
 #include "cluster/config/key_list_writes.hpp"
@@ -8,6 +9,7 @@
 #include "cluster/store/bootstrap.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/document.hpp"
+#include "messages/protocol/key_list.hpp"
 #include "runtime/node/node_parts.hpp"
 #include "runtime/node/node_surroundings.hpp"
 #include "runtime/program/log.hpp"
@@ -105,11 +107,25 @@ async<std::string> node_process::make_backup(crypto::key recipient, gateway::bac
   CUSTOS_CO_TRY(const auto passed_on, cluster::keys_to_pass_on(*store));
   CUSTOS_CO_TRY(const auto state, parts.key_list ? result<cluster::config_state>(*held.state)
                                                  : cluster::without_key_list(*held.state));
+  std::vector<backup::addressee> to{recipient};
+  if (parts.also_for)
+    to.emplace_back(parts.also_for);
+  std::optional<backup::place_in_history> history;
+  if (parts.key_list && state.version() >= protocol::cluster_version_key_lists)
+    history = {era->view().facts, state.applied_index()};
   auto file =
-      backup::back_up_cluster(passed_on, *store->seals(), state, {recipient}, now(), entries);
+      backup::back_up_cluster(passed_on, *store->seals(), state, to, now(), entries, history);
   if (file)
     in_backup->made(*held.state->snapshot());
   co_return file;
+}
+
+async<std::string> node_process::backup_mark() {
+  CUSTOS_CO_TRY(const auto held, co_await cluster->call<held_config_state>(get_config_state()));
+  co_return text::joined(std::array{store->keys()->cluster_id, store->keys()->token_kid,
+                                    std::to_string(era->view().facts.ended.size()),
+                                    crypto::hex(held.state->decisions_hash())},
+                         "-");
 }
 
 async<> node_process::count_backup(bool is_stored) {
@@ -131,6 +147,9 @@ gateway::node_ports node_process::ports() {
   p.hosts = verifying.hosts;
   p.config = config;
   p.make_backup = std::bind_front(&node_process::make_backup, this);
+  p.backup_mark = std::bind_front(&node_process::backup_mark, this);
+  p.era = std::bind_front(&node_era::view, era.get());
+  p.end_era = std::bind_front(&node_era::end_other, era.get());
   p.has_bound_root = [] {
     std::error_code unreadable;
     return std::filesystem::exists("/etc/custos/root/initramfs.json", unreadable);

@@ -26,6 +26,8 @@ constexpr std::string_view all_examples = R"(
 # custos cluster join
   custos cluster join --token-file n2.token --node-name n2
   custos cluster join --token-file n2.token --replace
+# custos cluster end-era
+  custos cluster end-era 5f1c0e9a7b3d48c2a6e4f08d1b92c377
 # custos cluster recover
   custos cluster recover --data-dir /var/lib/custos-node --name ann --out-dir ~/custos
 # custos cluster rotate-node-key
@@ -81,12 +83,28 @@ constexpr std::string_view all_examples = R"(
   custos backup enable
 # custos backup daily
   custos backup daily --keep 30
+# custos backup watch
+  custos backup watch --keep 20
+# custos backup destination
+  custos backup destination show
+# custos backup destination set
+  custos backup destination set s3://backups/prod --credentials s3.ini --endpoint https://s3.example.org
+  custos backup destination set sftp://custos@vault.example.org/prod --credentials key --known-hosts hosts
+# custos backup destination show
+  custos backup destination show
+# custos backup destination remove
+  custos backup destination remove
+# custos backup rehearse
+  custos backup rehearse --passphrase-file secret
+  custos backup rehearse s3://backups/prod --credentials s3.ini --passphrase-file secret
 # custos backup open-key
   custos backup open-key backups /dev/sdb2 --passphrase-file secret --out disk.key
 # custos server
   custos server remove n3
 # custos server remove
   custos server remove n3
+# custos server set-aside
+  custos server set-aside
 # custos inventory
   custos inventory add-cluster prod --type trust-authority
   custos inventory add-member prod n1 --url https://n1.example.org --certificate ca.crt

@@ -20,13 +20,18 @@ QUESTIONS = ("admin list", "image list", "inventory list", "provider list", "ser
              "trust settings")
 
 
+def add_tpm(site: Site, name: str) -> None:
+    machine = site.machines[name]
+    machine.run(f"mkdir {TPM_FOLDER}")
+    shutil.copy(site.binaries / "measured-boot", machine.root / TPM_FOLDER[1:])
+    machine.run(MAKE_TPM + BOOT.format(kernel=1), TPM_FOLDER)
+
+
 def add_machines(site: Site) -> None:
     for name in ADDRESSES:
-        machine = site.add(name)
+        site.add(name)
         if name in WITH_TPM:
-            machine.run(f"mkdir {TPM_FOLDER}")
-            shutil.copy(site.binaries / "measured-boot", machine.root / TPM_FOLDER[1:])
-            machine.run(MAKE_TPM + BOOT.format(kernel=1), TPM_FOLDER)
+            add_tpm(site, name)
 
 
 def follow_first_steps(site: Site) -> None:

@@ -112,6 +112,8 @@ system_test(system_prediction changes/prediction_test.py 900)
 system_test(system_open_routes hosts/open_routes_test.py 300)
 system_test(system_names years/names_test.py 600 MAY_SKIP)
 system_test(system_rekey_etcd years/rekey_etcd_test.py 400 QUICK)
+system_test(system_eras years/eras_test.py 900 MAY_SKIP)
+system_test(system_offsite years/offsite_test.py 900 MAY_SKIP)
 system_test(system_withdrawal years/withdrawal_test.py 600 MAY_SKIP)
 
 system_test(system_administrators coordinator/administrators_test.py 300 QUICK)

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/gateway/serving/backup_route.hpp"
+#include "messages/protocol/backup_night.hpp"
 #include "messages/protocol/key_list.hpp"
 
 #include <boost/json.hpp>
@@ -27,7 +28,8 @@ async<std::string> download_node_backup(cluster_nodes node, std::string path,
   co_return std::move(*file);
 }
 
-async<reply> relay_cluster_backup(call& c, const gateway::backup_recipient& recipient) {
+async<reply> relay_cluster_backup(const rooms& in, call& c,
+                                  const gateway::backup_recipient& recipient) {
   c.describe("for " + recipient.thumbprint);
   // A caller with this privilege can already become an administrator of the nodes.
   CUSTOS_CO_CHECK(require_privilege(c, privilege::manage_users,
@@ -39,6 +41,12 @@ async<reply> relay_cluster_backup(call& c, const gateway::backup_recipient& reci
   for (const char* const part : {"with-register", protocol::with_key_list_parameter})
     if (c.request.query.contains(part))
       path.append(path.ends_with("=1") ? "&" : "?").append(part).append("=1");
+  if (const auto pem = in.known->recovery().public_key;
+      !pem.empty() && c.request.query.contains(protocol::with_recovery_parameter)) {
+    CUSTOS_CO_TRY(const auto key, crypto::public_key_from_pem(as_bytes(pem)));
+    path += std::string(path.ends_with("=1") ? "&" : "?") + protocol::also_for_parameter + "=" +
+            crypto::base64url(key.spki_der());
+  }
   auto failure = make_error(errc::unavailable, "the cluster has no node");
   for (const auto& node : c.nodes.each()) {
     auto file = co_await download_node_backup(node, path, boost::json::serialize(body));
@@ -51,12 +59,14 @@ async<reply> relay_cluster_backup(call& c, const gateway::backup_recipient& reci
 
 } // namespace
 
-void add_cluster_backup_operations(operations& to, const rooms&) {
+void add_cluster_backup_operations(operations& to, const rooms& in) {
   to.act({"POST", "/custos/v1/trust-authority-clusters/{cluster}/backup", "cluster.backup",
           privilege::back_up,
           "A backup of the cluster, which a node seals for the given public key; also needs "
           "Custos.ManageUsers"},
-         gateway::read_backup_recipient, relay_cluster_backup);
+         gateway::read_backup_recipient, [&in](call& c, const gateway::backup_recipient& whose) {
+           return relay_cluster_backup(in, c, whose);
+         });
 }
 
 } // namespace custos::coordinator

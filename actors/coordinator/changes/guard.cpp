@@ -4,6 +4,7 @@
 #include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/changes/image_boots.hpp"
 #include "actors/coordinator/changes/journal.hpp"
+#include "actors/coordinator/changes/returned_access.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
@@ -156,6 +157,18 @@ async<> check_coverage(const cluster_nodes& nodes, const guarded_change& change)
   co_return result<void>();
 }
 
+/// Fails if a person at a terminal has yet to confirm a change that gives access back.
+async<> check_returned_access(const cluster_nodes& nodes, const guarded_change& change) {
+  for (const auto& one : change.writes) {
+    std::vector<std::string> effect(
+        1, returned_access(nodes.task()->change().operation, one.kind, one.name,
+                           change.before.at({one.kind, one.name}), document_in(one)));
+    if (!effect.front().empty())
+      co_return co_await check_consent(nodes, std::move(effect), true);
+  }
+  co_return result<void>();
+}
+
 async<protocol::change_remarks> judge_change(const cluster_nodes& nodes,
                                              const guarded_change& change) {
   auto writes = change.writes;
@@ -242,6 +255,9 @@ async<> run_guarded(const cluster_nodes& nodes, protocol::config_writes writes, 
   protocol::change_remarks remarks;
   if (is_judged) {
     CUSTOS_CO_TRY(remarks, co_await judge_change(nodes, change));
+  }
+  if (run && run->change().consent == "ask" && !is_undo) { // Every undo has its own question.
+    CUSTOS_CO_CHECK(co_await check_returned_access(nodes, change));
   }
   CUSTOS_CO_CHECK(co_await act());
   if (run) {

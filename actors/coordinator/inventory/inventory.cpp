@@ -177,6 +177,9 @@ result<void> inventory::load_one(state& into, const rocksdb::kv_entry& entry) {
     const auto servers = json::texts_of(whole, "secret_on");
     into.recovery = {json::text_of(whole, "recovery_key"), {servers.begin(), servers.end()}};
     into.recovery.requires_code = json::is_true(whole, "requires_code");
+    into.recovery.destination = json::text_of(whole, "destination");
+    into.recovery.sealed_destination = json::text_of(whole, "sealed_destination");
+    into.recovery.last_copy = json::number_of(whole, "last_copy");
     for (const auto& item : json::array_of(whole, "nights")) {
       const auto night = protocol::decode<protocol::backup_night>(json::object_in(item));
       into.recovery.nights[night.server] = night;
@@ -519,6 +522,9 @@ result<void> inventory::save_self(const std::string& id, recovery_setting recove
       {"id", kept_id},
       {"requires_code", recovery.requires_code},
       {"nights", std::move(nights)},
+      {"destination", recovery.destination},
+      {"sealed_destination", recovery.sealed_destination},
+      {"last_copy", recovery.last_copy},
       {"recovery_key", recovery.public_key},
       {"secret_on", bj::array(recovery.secret_on.begin(), recovery.secret_on.end())}};
   CUSTOS_CHECK(save(std::string(self_key), bj::serialize(self)));

@@ -80,6 +80,9 @@ struct recovery_setting {
   /// Backups and changes of access need a second factor. The nodes have this setting too, but
   /// removing them from the inventory must not end it.
   bool requires_code = false;
+  std::string destination = {};        ///< The URL to which the servers copy backups.
+  std::string sealed_destination = {}; ///< The same place with its credentials.
+  std::int64_t last_copy = 0;          ///< When a server last copied one, in unix seconds.
   friend bool operator==(const recovery_setting&, const recovery_setting&) = default;
 };
 

@@ -3,6 +3,8 @@
 
 #include "actors/coordinator/people/administrator_routes.hpp"
 
+#include "actors/audit/open_changes.hpp"
+#include "actors/audit/strangers.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/people/account_routes.hpp"
 #include "actors/coordinator/people/credentials.hpp"
@@ -247,7 +249,8 @@ async<reply> remove_administrator(const rooms& in, call& c) {
     warnings.push_back("keys that " + name +
                        " has made for others may be missing here: " + read.failure().message);
   for (const auto& key : current_keys(in, cluster))
-    if (key.by == name && key.owner != name && !is_key_in_use_here(in, c, key))
+    if (key.by == audit::actor_of_person(name) && key.owner != name &&
+        !is_key_in_use_here(in, c, key))
       warnings.push_back(outliving_key_warning(key));
   if (in.access.users->user(name))
     warnings.push_back("a separate user named " + name +
@@ -312,6 +315,11 @@ async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& no
     gone = co_await end_access_at(in, *nodes, name, had_access);
   if (gone)
     co_return *gone || had_access;
+  if (had_access) {
+    auto partly = c.about;
+    partly.outcome = audit::unknown_outcome;
+    in.audit(std::move(partly));
+  }
   auto failed = gone.failure();
   failed.message =
       "the coordinator refuses " + name +

@@ -4,6 +4,7 @@
 #include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/browsers/cluster_backup.hpp"
 #include "actors/coordinator/rooms.hpp"
+#include "actors/coordinator/servers/backup_destination.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"
 #include "actors/gateway/serving/backup_route.hpp"
 #include "adapters/json/json.hpp"
@@ -22,7 +23,12 @@ async<reply> back_up_coordinator(const rooms& in, call& c, gateway::backup_recip
   in.audit(c.about);
   // Earlier releases of `custos` refuse a backup with this section.
   const bool with_principal = c.request.query.contains("with-principal");
-  const auto begin = [&](auto done) { in.make_backup(whose.key, with_principal, std::move(done)); };
+  std::vector<crypto::key> to(1, whose.key);
+  if (const auto pem = in.known->recovery().public_key;
+      !pem.empty() && c.request.query.contains(protocol::with_recovery_parameter)) {
+    CUSTOS_CO_TRY(to.emplace_back(), crypto::public_key_from_pem(as_bytes(pem)));
+  }
+  const auto begin = [&](auto done) { in.make_backup(to, with_principal, std::move(done)); };
   CUSTOS_CO_TRY(auto file, co_await awaited<result<std::string>>(in, begin));
   if (!c.request.query.contains(protocol::sends_receipt_parameter))
     in.count_backup(false);
@@ -54,8 +60,16 @@ async<> set_recovery_key(const rooms& in, call& c, gateway::backup_recipient key
 }
 
 async<reply> show_local_backup_plan(const rooms& in, call& c) {
-  CUSTOS_CO_CHECK(calling_coordinator(in, c.request.peer));
+  CUSTOS_CO_TRY(const auto server, calling_coordinator(in, c.request.peer));
   auto out = shown_recovery(in);
+  out["is_active"] = server.is_active;
+  out["mark"] = in.backup_mark();
+  if (!in.known->recovery().destination.empty()) {
+    if (auto place = open_destination(in))
+      out["destination"] = *std::move(place);
+    else
+      out["destination_problem"] = place.failure().message;
+  }
   auto& urls = out["nodes"].emplace_array();
   for (const auto& node : in.authorities.all_nodes())
     urls.emplace_back(node.at.url);
@@ -82,6 +96,8 @@ result<protocol::backup_night> read_backup_night(std::string_view body) {
   CUSTOS_TRY(const auto problem, given.optional_string("problem", given_bytes_max));
   CUSTOS_TRY(const auto is_hook_running, given.optional_boolean("is_hook_running"));
   out.is_hook_running = is_hook_running.value_or(false);
+  CUSTOS_TRY(const auto is_copied, given.optional_boolean("is_copied"));
+  out.is_copied = is_copied.value_or(false);
   out.problem = text::printable(problem.value_or(""), protocol::night_problem_bytes_max);
   return out;
 }
@@ -105,6 +121,8 @@ async<> record_backup_night(const rooms& in, call& c) {
     for (const auto& one : group)
       setting.nights.try_emplace(one.name, protocol::backup_night{one.name, night.at, true, ""});
     setting.nights[night.server] = night;
+    if (night.is_copied)
+      setting.last_copy = night.at;
   });
 }
 
@@ -140,6 +158,7 @@ void add_backup_operations(operations& to, const rooms& in) {
            co_return result<void>();
          });
   add_cluster_backup_operations(to, in);
+  add_destination_operations(to, in);
 }
 
 } // namespace custos::coordinator

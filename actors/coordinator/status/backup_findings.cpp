@@ -95,6 +95,10 @@ void judge_backups(const protocol::overview& site, std::int64_t now, site_findin
   }
   for (const auto& night : last_nights(site))
     judge_night(night, now, out);
+  if (daily->last_copy == 0)
+    out.push_back(
+        {.code = "backup-not-copied",
+         .remedy = daily->destination ? "custos backup daily" : "custos backup destination set"});
   if (daily->secret_on_removed)
     out.push_back({.code = "secret-on-removed-server",
                    .subjects = *daily->secret_on_removed,

@@ -42,6 +42,9 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
     {"other-history", severity::critical, fails, "Servers", summed,
      "Server {subjects} belongs to another history of {cluster}, as after a recovery or a "
      "restore. Changes do not reach both, so stop the servers of the old one."},
+    {"rival-era", severity::warning, passes, "Servers", own,
+     "The site has also run as cluster {subjects}, and hosts would still accept those servers. "
+     "End that era, unless it is the one that should go on."},
     {"clock-off", severity::warning, passes, "Clock", own, "The clock of {subjects} is {detail}"},
     {"disk-low", severity::warning, passes, "Disk space", own,
      "Server {subjects} has only {detail} % of its disk free.",
@@ -154,6 +157,9 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "killed."},
     {"night-missed", severity::warning, passes, "Backups", own,
      "Server {subjects} has reported no daily backup since {time}."},
+    {"backup-not-copied", severity::notice, passes, "Backup copies", own,
+     "No backup is known to have left the servers, so they may be lost together.",
+     "no backup is known to have left the servers"},
     {"key-list-open", severity::notice, passes, "Access", own,
      "The list of accepted keys is open, so every certificate that the site ever issued gets in "
      "unless it was withdrawn.",

@@ -36,6 +36,11 @@ protocol::authority_overview overview_of_nodes(const std::string& cluster,
     if (!report.cluster_id.empty() && report.cluster_id != own_id) {
       node.has_other_history = true;
     } else {
+      for (const auto& id : report.rival_eras.value_or(std::vector<std::string>())) {
+        auto& rivals = out.rival_eras ? *out.rival_eras : out.rival_eras.emplace();
+        if (std::ranges::count(rivals, id) == 0)
+          rivals.push_back(id);
+      }
       if (!report.leader.empty())
         out.leader = report.leader;
       if (report.last_stored_backup > out.last_stored_backup.value_or(0))

@@ -287,6 +287,9 @@ void add_coordinators(const rooms& in, privilege_set may, protocol::overview& to
   auto& listed = to.coordinators.emplace();
   auto& daily = to.daily_backups.emplace();
   daily.are_on = !recovery.public_key.empty();
+  daily.last_copy = recovery.last_copy;
+  if (!recovery.destination.empty() && may.has(p::back_up))
+    daily.destination = recovery.destination;
   if (auto gone = removed_secret_holders(in); !gone.empty() && may.has(p::back_up))
     daily.secret_on_removed = std::move(gone);
   for (const auto& one : in.group->status().coordinators) {

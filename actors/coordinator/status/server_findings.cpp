@@ -56,6 +56,11 @@ void judge_servers(const protocol::overview& site, site_findings& out) {
           {.code = "no-leader", .cluster = cluster.cluster, .remedy = "custos cluster status"});
     for (const auto& node : cluster.nodes)
       judge_node(cluster.cluster, node, is_alone ? "this machine's" : "the coordinator's", out);
+    for (const auto& id : cluster.rival_eras.value_or(std::vector<std::string>()))
+      out.push_back({.code = "rival-era",
+                     .cluster = cluster.cluster,
+                     .subjects = {id},
+                     .remedy = "custos cluster end-era " + id});
     judge_rekey(cluster, out);
   }
   if (site.coordinators && site.coordinators->size() > 1)

@@ -184,6 +184,12 @@ result<void> save(bound_volume& v) {
     v.token.addresses.clear();
     written = write();
   }
+  if (needs_room() && !v.token.eras.empty()) {
+    say("warning: the header of " + v.volume.device() +
+        " has no room for the site's era, so a boot may use servers from before a restore");
+    v.token.eras.clear();
+    written = write();
+  }
   if (needs_room() && v.token.kept) {
     CUSTOS_TRY(const auto stored, read_token(v.volume));
     if (stored && !stored->kept && !stored->ak_certificate.empty()) {
@@ -209,6 +215,8 @@ result<host_identity> ask_identity(const host::agent_address& agent) {
   CUSTOS_TRY(out.host, told.string("host", name_bytes_max));
   CUSTOS_TRY(out.services, read_services_of(told));
   CUSTOS_TRY(out.addresses, host::read_node_addresses(told));
+  CUSTOS_TRY(const auto eras, told.optional_string("eras", host::root_eras_bytes_max));
+  out.eras = eras.value_or("");
   CUSTOS_TRY(out.attestation_key, told.base64url("attestation_key", settings_bytes_max));
   CUSTOS_TRY(out.ak_certificate,
              told.base64url("ak_certificate", host::root_certificate_bytes_max));
@@ -222,6 +230,8 @@ void take_identity(host::root_token& token, const host_identity& identity) {
   // The agent may have started while the name servers were down.
   if (!identity.addresses.empty())
     token.addresses = identity.addresses;
+  if (!identity.eras.empty())
+    token.eras = identity.eras;
   token.attestation_key = identity.attestation_key;
   token.ak_certificate = identity.ak_certificate;
 }

@@ -69,6 +69,7 @@ struct host_identity {
   bytes attestation_key;
   bytes ak_certificate;
   host::node_addresses addresses = {};
+  std::string eras = {};
 };
 result<host_identity> ask_identity(const host::agent_address& agent);
 void take_identity(host::root_token& token, const host_identity& identity);

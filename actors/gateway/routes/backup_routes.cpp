@@ -7,15 +7,36 @@ namespace custos::gateway {
 
 namespace {
 
+/// Returns the key in the parameter for a second recipient, or no key if there is none.
+result<backup_recipient> second_backup_recipient(const http::request& request) {
+  const auto given = request.query.find(protocol::also_for_parameter);
+  if (given == request.query.end())
+    return backup_recipient();
+  const auto der = crypto::from_base64url(given->second);
+  const auto key = der ? crypto::public_key_from_spki(*der) : der.failure();
+  if (!key)
+    return field_error(errc::invalid_argument, given->first, "expected a public key in base64url");
+  return read_backup_recipient(
+      boost::json::serialize(boost::json::object{{"recipient", key->public_pem()}}));
+}
+
+async<http::response> show_backup_mark(const node_ports& ports, const routed_request&) {
+  CUSTOS_CO_TRY(const auto mark, co_await ports.backup_mark());
+  co_return json_answer(boost::json::object{{"mark", mark}});
+}
+
 async<http::response> back_up(const node_ports& ports, const routed_request& r) {
   if (r.is_locked)
     co_return protocol::needs_code();
   CUSTOS_CO_TRY(const auto recipient, read_backup_recipient(r.request.body));
   r.records_itself();
-  const auto about = record_of(r, "cluster.backup", "", "asked", "for " + recipient.thumbprint);
+  CUSTOS_CO_TRY(const auto second, second_backup_recipient(r.request));
+  const auto about =
+      record_of(r, "cluster.backup", "", "asked",
+                "for " + recipient.thumbprint + (second.key ? " and " + second.thumbprint : ""));
   ports.audit(about);
   const backup_parts parts{r.request.query.contains("with-register"),
-                           r.request.query.contains(protocol::with_key_list_parameter)};
+                           r.request.query.contains(protocol::with_key_list_parameter), second.key};
   auto file = co_await ports.make_backup(recipient.key, parts);
   ports.audit(about.ended(file));
   if (!file)
@@ -38,6 +59,8 @@ async<http::response> take_backup_receipt(const node_ports& ports, const routed_
 } // namespace
 
 void node_api::add_backup_routes() {
+  add_async("GET", protocol::backup_mark_path, access::auditor,
+            "A text that changes whenever the cluster needs another backup", show_backup_mark);
   // A backup that lacks the change acknowledged a moment before is found out on the worst of days.
   add_async("POST", "/cluster/v1/backup", access::administrator,
             "Configuration and keys of the cluster, sealed for the public key given", back_up,

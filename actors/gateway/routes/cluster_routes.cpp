@@ -2,6 +2,7 @@
 
 #include "actors/audit/changes/logged_change.hpp"
 #include "actors/audit/config_change.hpp"
+#include "actors/audit/strangers.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/configuration_wire.hpp"
 #include "actors/gateway/serving/call_record.hpp"
@@ -104,8 +105,8 @@ async<http::response> issue_node_token(const node_ports& ports, const routed_req
   CUSTOS_CO_TRY(const auto url, body.string("url", 512));
   CUSTOS_CO_CHECK(body.finish());
   r.records_itself();
-  const auto token =
-      ports.keys->new_join_token(static_cast<std::uint32_t>(life_s), url, r.principal);
+  const auto token = ports.keys->new_join_token(static_cast<std::uint32_t>(life_s), url,
+                                                audit::person_of_actor(r.principal));
   auto record = record_of(r, "cluster.token").ended(token);
   if (const auto parts = token ? protocol::parse_join_token(*token) : token.failure())
     record.detail = audit::record_details()
@@ -136,7 +137,7 @@ async<http::response> certify_person(const node_ports& ports, const routed_reque
   CUSTOS_CO_CHECK(body.finish());
   CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
   const bool is_for_other = r.principal == audit::coordinator_actor && !whom.name.empty();
-  const auto by = is_for_other ? whom.name : r.principal;
+  const auto by = is_for_other ? audit::actor_of_person(whom.name) : r.principal;
   r.records_itself();
   auto record = record_of(r, "cluster.certificate", name);
   r.intends({record});
@@ -170,6 +171,15 @@ async<http::response> show_cluster(const node_ports& ports, const routed_request
   out.unreported_night = ports.unreported_night();
   if (auto missing = ports.not_in_backup(); !missing.empty())
     out.not_in_backup = std::move(missing);
+  const auto era = ports.era();
+  if (era.facts.number != 0)
+    out.era = era.facts.number;
+  if (!era.rivals.empty())
+    out.rival_eras.emplace(era.rivals.begin(), era.rivals.end());
+  if (era.has_ended) {
+    out.has_ended_era = true;
+    out.problem = ports.cluster->out_of_service().value_or(error()).message;
+  }
   out.time = ports.now();
   out.data_keys = ports.data_key_ids();
   co_return json_answer(protocol::encode(out));
@@ -185,6 +195,34 @@ async<http::response> change_cluster(const node_ports& ports, const routed_reque
   if (!status)
     co_return status.failure();
   co_return json_answer(protocol::encode(report_of_cluster(*status)));
+}
+
+async<http::response> end_rival_era(const node_ports& ports, const routed_request& r) {
+  if (r.is_locked)
+    co_return protocol::needs_code();
+  const auto& id = r.path.at("id");
+  r.records_itself();
+  const auto record = record_of(r, "cluster.end_era", id);
+  r.intends({record});
+  const auto ended = ports.end_era(id);
+  ports.audit(record.ended(ended));
+  CUSTOS_CO_CHECK(ended);
+  co_return json_answer(bj::object{{"ended", id}});
+}
+
+/// The removal of a node that is no member succeeds, but its record does not show a change.
+async<http::response> remove_node(const node_ports& ports, const routed_request& r) {
+  const auto& node = r.path.at("node");
+  const await_configuration everything{.linearizable = true};
+  const auto current = co_await ports.call<config_status>(everything);
+  const auto before = co_await ports.cluster->status();
+  if (!current || !before || !is_object_name(node) ||
+      std::ranges::count(before->members, node, &cluster_member_status::node) != 0)
+    co_return co_await change_cluster(ports, r, "cluster.remove", node,
+                                      ports.cluster->remove(node));
+  r.records_itself();
+  ports.audit(record_of(r, "cluster.remove", node, "not-found"));
+  co_return json_answer(protocol::encode(report_of_cluster(*before)));
 }
 
 async<http::response> transfer_lead(const node_ports& ports, const routed_request& r) {
@@ -240,10 +278,10 @@ void node_api::add_membership_routes() {
             "The cluster as this node sees it", show_cluster);
   add_async("DELETE", "/cluster/v1/members/{node}", access::administrator,
             "Removes a node from the cluster; its certificate is worth nothing any more",
-            [](const node_ports& ports, const routed_request& r) {
-              const auto& node = r.path.at("node");
-              return change_cluster(ports, r, "cluster.remove", node, ports.cluster->remove(node));
-            });
+            remove_node);
+  add_async("DELETE", "/cluster/v1/eras/{id}", access::administrator,
+            "Ends another era of the site, whose servers stop when they learn of it",
+            end_rival_era);
   add_async("POST", "/cluster/v1/leave", access::administrator, "This node leaves the cluster",
             [](const node_ports& ports, const routed_request& r) {
               return change_cluster(ports, r, "cluster.leave", ports.node,

@@ -75,13 +75,15 @@ result<void> check_writable(const routed_request& r, object_kind kind) {
 /// The audit records of a call that writes or erases objects, one for each of them.
 class write_records {
 public:
-  write_records(const routed_request& r, on_behalf whom) : request_(r), whom_(std::move(whom)) {}
+  write_records(const node_ports& ports, const routed_request& r, on_behalf whom)
+      : request_(r), whom_(std::move(whom)), era_(ports.era().facts.number) {}
 
   /// Adds a write with the values that the caller has asked for.
   void add(object_kind kind, const std::string& name, std::string_view document, bool erases) {
     audit::config_change change;
     change.on_behalf_of = whom_.name;
     change.task = whom_.task;
+    change.era = era_;
     change.members = audit::difference("", document);
     change.is_request = !change.members.empty();
     writes_.push_back({kind, name, erases, std::move(change)});
@@ -127,6 +129,7 @@ private:
   };
   const routed_request& request_;
   on_behalf whom_;
+  std::int64_t era_;
   std::vector<write> writes_;
 };
 
@@ -164,7 +167,7 @@ async<http::response> write_config(const node_ports& ports, const routed_request
   if (!erases)
     command.document = r.request.body.view();
   CUSTOS_CO_TRY(auto whom, on_behalf_of(r.request));
-  write_records writes(r, std::move(whom));
+  write_records writes(ports, r, std::move(whom));
   writes.add(kind, name, command.document, erases);
   const auto applied = co_await apply_on_record(ports, r, std::move(command), writes);
   if (applied)
@@ -180,7 +183,7 @@ async<http::response> write_config(const node_ports& ports, const routed_request
 async<http::response> write_batch(const node_ports& ports, const routed_request& r) {
   CUSTOS_CO_TRY(const auto batch, protocol::decode_batch(r.request.body));
   CUSTOS_CO_TRY(auto whom, on_behalf_of(r.request));
-  write_records writes(r, std::move(whom));
+  write_records writes(ports, r, std::move(whom));
   for (const auto& one : batch) {
     CUSTOS_CO_CHECK(check_writable(r, one.kind));
     writes.add(one.kind, one.name, one.document, one.document.empty());

@@ -74,6 +74,7 @@ async<http::response> change_key_policy(const node_ports& ports, const routed_re
   const auto before = protocol::key_policy_of(*config);
   const auto after = change.applied_to(before);
   audit::config_change details{config->revision, whom.name, whom.task};
+  details.era = ports.era().facts.number;
   details.members = audit::difference(boost::json::serialize(protocol::encode(before)),
                                       boost::json::serialize(protocol::encode(after)));
   const auto record =

@@ -12,8 +12,8 @@ constexpr std::chrono::milliseconds call_timeout{13000};
 /// How much an answer that decides nothing tells: a refusal more than a node's trouble, and that
 /// more than silence.
 int weight_of(const result<http::response>& answer) {
-  if (!answer)
-    return 0;
+  if (!answer) // Only the refusal of an ended era has a check.
+    return answer.failure().check.empty() ? 0 : 1;
   return answer->status >= 500 ? 1 : 2;
 }
 

@@ -108,6 +108,8 @@ std::string token_document(const root_token& t, bool has_slot) {
   out["ak_certificate"] = crypto::base64url(t.ak_certificate);
   if (!t.addresses.empty())
     out["addresses"] = bj::value_from(t.addresses);
+  if (!t.eras.empty())
+    out["eras"] = t.eras;
   if (t.kept)
     out["kept"] = json_of(*t.kept);
   return json::canonical(out);
@@ -128,6 +130,8 @@ result<root_token> read_root_token(std::string_view document, volume_kind kind) 
     CUSTOS_TRY(out.services.attestation, read_addresses(o, "attestation"));
     CUSTOS_TRY(out.services.kms, read_addresses(o, "kms"));
     CUSTOS_TRY(out.addresses, read_node_addresses(o));
+    CUSTOS_TRY(const auto eras, o.optional_string("eras", root_eras_bytes_max));
+    out.eras = eras.value_or("");
     CUSTOS_TRY(out.attestation_key, o.base64url("attestation_key", token_text_bytes_max));
     CUSTOS_TRY(out.ak_certificate, o.base64url("ak_certificate", root_certificate_bytes_max));
   }

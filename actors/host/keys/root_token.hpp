@@ -22,6 +22,7 @@ inline constexpr const char* root_token_type = "custos";
 /// The type of the token in which `unbind-root` leaves a sealed recovery key.
 inline constexpr const char* recovery_token_type = "custos-recovery";
 inline constexpr std::size_t root_certificate_bytes_max = 128U << 10U; ///< it holds the EK's chain
+inline constexpr std::size_t root_eras_bytes_max = 8192;
 
 /// libcryptsetup derives the file name of the plug-in from the type of a data volume's token.
 constexpr const char* token_type_of(volume_kind kind) {
@@ -58,7 +59,8 @@ struct root_token {
   std::int64_t rekey = 0; ///< The latest rekey of the cluster when the key was made.
   node_addresses addresses = {};
   bool is_untested =
-      false; ///< The token was restored, and its key has not opened the volume since.
+      false;             ///< The token was restored, and its key has not opened the volume since.
+  std::string eras = {}; ///< The proofs that keep a boot from using the servers of an ended era.
 };
 
 /// Returns the token as JSON. It lists its key slot in `keyslots` only if `has_slot` is true.

@@ -82,7 +82,7 @@ export function BackupSteps(): VNode {
     setConfirmed(false);
   }
   async function fetched(path: string, ...parts: string[]): Promise<Blob> {
-    const query = parts.map((part) => `with-${part}=1`).join("&");
+    const query = [...parts, "recovery"].map((part) => `with-${part}=1`).join("&");
     return (await send("POST", `${path}/backup?${query}`, { recipient })).blob();
   }
   async function ofCluster(): Promise<Blob> {

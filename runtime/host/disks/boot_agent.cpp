@@ -11,6 +11,7 @@
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/era/era_client.hpp"
 #include "runtime/server/server_threads.hpp"
 
 #include <atomic>
@@ -80,11 +81,16 @@ public:
     given.host = settings_.host;
     given.tpm = tpm_;
     given.now = runtime::system_clock_source();
-    given.connect = [this](const std::string& trusted_ca, const http::tls_identity& identity) {
+    const auto eras = std::make_shared<protocol::era_memory>();
+    eras->learn(token_.eras);
+    given.connect =
+        [this, eras](const std::string& trusted_ca,
+                     const http::tls_identity& identity) -> result<std::shared_ptr<http::client>> {
       http::client_options c;
       c.trusted_pem = trusted_ca;
       c.identity = identity;
-      return http::create_undated_client(pool, std::move(c)); // docs/decisions/0042
+      CUSTOS_TRY(auto plain, http::create_undated_client(pool, std::move(c))); // decision 42
+      return protocol::with_eras(std::move(plain), eras, trusted_ca);
     };
     for (const auto& [name, addresses] : token_.addresses)
       net::set_fallback_addresses(name, addresses);

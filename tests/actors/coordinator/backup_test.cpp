@@ -8,9 +8,9 @@ class coordinator_backup : public custos::test::coordinator_fixture {
 protected:
   coordinator_backup() {
     auto given = ports();
-    given.make_backup = [this](const crypto::key& recipient, bool,
+    given.make_backup = [this](const std::vector<crypto::key>& to, bool,
                                const std::function<void(result<std::string>)>& done) {
-      asked.push_back(recipient);
+      asked.push_back(to.front());
       done(reply);
     };
     api = std::make_unique<coordinator_api>(std::move(given));

@@ -60,6 +60,7 @@ class Kept:
     failed_nights: set = dataclasses.field(default_factory=set)  # The servers whose last night has failed.
     unbound: dict = dataclasses.field(default_factory=dict)  # A volume's UUID -> its machine.
     token: dict = None  # A join token that was not used at once.
+    lost_disks: dict = dataclasses.field(default_factory=dict)  # Of the last recovery or restore, by name.
     snapshot: str = None  # The server that has one.
     renewed: set = dataclasses.field(default_factory=set)  # The nodes with a newer key than any snapshot.
     refusal: str = ""  # The text with which the last step has failed.

@@ -71,6 +71,7 @@ class NodeRoutes(SmallSite):
         s = self.stack
         self.check("POST /cluster/v1/certificate/renew", {}, {}, "renewed the certificate of node n1")
         self.check("POST /cluster/v1/data-key/rotate", {}, {}, "rotated the cluster's data key")
+        self.check("DELETE /cluster/v1/eras/{id}", {"id": KEY}, None, f"ended the era of cluster {KEY}")
         for name in "n2", "n3", "n4":
             s.join(name, "n1")
         s.wait_agreed()

@@ -70,12 +70,14 @@ class Keys(KeySite):
     def test_one_laptop_is_removed_without_its_owner(self):
         lost, kept = self.add_person("ann"), self.certify("ann", "second")
         token = self.run_as(lost, "admin", "token", "thief").stdout
+        self.assertEqual(self.run_as(lost, "cluster", "token").returncode, 0)
         self.assertEqual(self.statuses(kept), ALLOWED)
         self.assertIn("--yes", self.run_as(lost, "admin", "remove", "ann", "--key-id", key_id(lost)).stderr)
         self.stack.custos("admin", "remove", "ann", "--key-id", key_id(lost)[:12])
         self.assertEqual((self.statuses(lost), self.statuses(kept)), (REFUSED, ALLOWED))
         self.assertEqual(list(self.keys_of("ann")), [key_id(kept)])
         self.assertRaisesRegex(Exception, "revoked", self.log_in, token, "thief")
+        self.assertEqual(json.loads(self.call(self.node, "GET /cluster/v1/tokens")[1])["tokens"], [])
         self.assertIn("has access already", self.run_as(None, "admin", "token", "ann").stderr)
 
         self.stack.custos("admin", "remove", "ann", "--key-id", key_id(kept))
@@ -83,6 +85,12 @@ class Keys(KeySite):
                       self.run_as(None, "admin", "token", "ann", "--role", "auditor").stderr)
         new = self.log_in(self.stack.custos("admin", "token", "ann"), "new")
         self.assertEqual([self.statuses(one) for one in (lost, kept, new)], [REFUSED, REFUSED, ALLOWED])
+
+    def test_no_record_passes_a_person_off_as_custos_or_shows_what_did_not_happen(self):
+        self.certify("eve", "eve", by=self.certify("restore", "restore"))
+        self.assertEqual([key["by"] for key in self.keys_of("eve").values()], ["person:restore"])
+        self.stack.custos("cluster", "remove", "nosuch")
+        self.assertNotIn("nosuch", self.stack.custos("audit", "changes", "--all"))
 
     def test_a_key_is_removed_while_the_nodes_are_away(self):
         ann = self.add_person("ann")
@@ -186,6 +194,12 @@ class SecondFactor(KeySite):
         for line, body in (("PUT /cluster/v1/key-list", {"requires_code": False}), ("POST /cluster/v1/rekey", {}),
                            ("PUT /config/v1/principals/eve", {"role": "administrator"})):
             self.assertEqual(self.call(self.node, line, body)[0], 403, line)
+        stored = self.folder / "settings/custos/backup-passphrase"
+        stored.parent.mkdir(parents=True)
+        stored.write_text("the secret of the site")
+        s.custos("backup", "enable", "--replace", check=False,
+                 environment={"XDG_CONFIG_HOME": str(self.folder / "settings")})
+        self.assertEqual(stored.read_text(), "the secret of the site")
         s.custos("host-group", "create", "web", "--hosts", "a")
 
         code = code_of(secret, int(time.time()) // 30)

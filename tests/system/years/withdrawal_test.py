@@ -2,6 +2,8 @@
 """Administrators and servers that were removed lose their access for good. Run by ctest; --binaries is the
 folder of the programs."""
 
+import shutil
+
 from aging_site import SiteTest, main
 from release.released_site import CURL, HOST, LAPTOP, SERVERS, node_url
 
@@ -111,6 +113,44 @@ systemctl restart custos-host""")
         self.assertEqual({one["name"]: [key.get("server") for key in one["keys"]]
                           for one in self.site.custos("admin list", "n2")},
                          {"admin": ["n1"], "coordinator": ["n2"], "operator": [None], "root-on-n2": ["n2"]})
+
+    def test_a_restore_repeats_a_removal_that_the_nodes_have_missed(self):
+        self.set_up_new_site()
+        self.run_on("n1", "cp .config/custos/backup-passphrase secret; custos admin add gus; "
+                          "custos backup daily --out backups")
+        for name in SERVERS:
+            self.run_on(name, "systemctl stop custos-node")
+        self.assertIn("refuses gus", self.run_on("n1", "custos admin remove gus --yes", check=False).stderr)
+        self.assertIn("access of gus", self.run_on("n1", "custos audit changes", check=False).stdout)
+        self.run_on("n1", "custos audit export > records")
+        self.site.systemctl("stop", SERVERS)
+        self.run_on("n1", "custos server set-aside --yes; "
+                          "custos restore backups --passphrase-file secret --audit records")
+        self.assert_denied("n1", "custos --cert gus.crt --key gus.key host list", "withdrawn")
+        self.run_on("n1", "custos cluster rekey --yes")
+        self.assertNotEqual(self.run_on("n1", "custos backup daily; custos backup verify /var/backups/custos/*-cluster.* "
+                                              "--passphrase-file secret", check=False).returncode, 0)
+
+    def test_metrics_follow_the_list_on_a_standby_and_through_a_rekey(self):
+        self.set_up_new_site()
+        for program in ("node", "coordinator"):
+            self.run_on("n3", f"""printf 'ops-client-ca = "/etc/custos/ca.crt"\\n' >> /etc/custos/{program}.toml
+systemctl restart custos-{program}""")
+        self.wait_success("n1", "[ -e gone.key ] || custos admin add gone")
+        self.run_on("n1", "custos admin add reader --read-only; custos admin remove gone")
+
+        def scrape(person, port):
+            files = (self.site.machines["n1"].home / f"{person}.{end}" for end in ("crt", "key"))
+            for file in files:
+                shutil.copy(file, self.site.machines["n3"].home / f"scraper{file.suffix}")
+            return f"{CURL} --insecure --cert scraper.crt --key scraper.key https://127.0.0.1:{port}/metrics"
+        self.wait_success("n3", scrape("reader", 7441))
+        self.site.wait_answer("admin list", lambda people: any(
+            "last_used" in key for one in people if one["name"] == "reader" for key in one["keys"]))
+        self.run_on("n1", "custos cluster rekey --yes")
+        for port in (7440, 7441):
+            self.wait_success("n3", scrape(".config/custos/context/admin", port))
+            self.assertIn("401", self.run_on("n3", scrape("gone", port), check=False).stderr)
 
     def test_root_logs_in_after_every_administrator_is_gone(self):
         self.upgrade()

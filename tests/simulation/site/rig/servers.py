@@ -55,6 +55,20 @@ class Servers(ClockedSite):
         self.machines.pop(name).off()
         (self.folder / name).rmdir()
 
+    def read_disk(self, name):
+        """Cuts the server's power, and returns an archive of its state."""
+        machine = self.machines[name]
+        machine.run(f"""for unit in {' '.join(UNITS)}; do
+  pid=$(< /run/$unit.pid); ! kill -KILL $pid || tail --pid $pid --sleep-interval 0.01 -f /dev/null; done
+tar --create --absolute-names --file disk.tar /etc/custos /etc/systemd/system /var/lib/custos-*""")
+        return (machine.home / "disk.tar").read_bytes()
+
+    def revive(self, name, disk):
+        """Adds a machine with that state. Its services are not started."""
+        machine = self.add(name)
+        (machine.home / "disk.tar").write_bytes(disk)
+        machine.run("rm -r /etc/custos; tar --extract --absolute-names --file disk.tar")
+
     def restart_all(self):
         """Stops all servers, and starts them with the current programs, settings and clock."""
         self.systemctl("stop", self.machines)
@@ -66,7 +80,7 @@ class Servers(ClockedSite):
     def add_days(self, days):
         self.days += days
         self.clock.update(FAKETIME_SETTINGS, LD_PRELOAD=f"{CHEAP_SCRYPT}:{self.libraries}",
-                          FAKETIME=f"+{self.days * 86400}")
+                          FAKETIME=f"{self.days * 86400:+d}")
 
     def crash(self, name):
         self.machines[name].run(f"""for unit in {' '.join(UNITS)}; do

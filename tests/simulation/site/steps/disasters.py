@@ -4,17 +4,19 @@ import dataclasses
 import re
 import shutil
 
-from checks import check_passwords
+from checks import check_keys, check_passwords
 from machines import command
 from model import Config, update
 from release.released_site import SERVERS
+from rig.callers import NODE_PORT
 from steps.membership import end_token
 from steps.providers import native, use_newest_primaries
 from steps.registry import each, step, when
-from steps.servers import is_healthy, keep_credential, recover_on_n1, steal_keys
+from steps.servers import is_healthy, keep_credential, keep_lost_disks, recover_on_n1, steal_keys
 from world import OPERATOR, Violation
 
 EARLIER_BACKUPS_MAX = 9
+ENDED = "belongs to an ended era"
 PASSPHRASE = "--passphrase-file secrets/passphrase"
 
 
@@ -104,24 +106,81 @@ def _restore_credentials(w, backup):
             w.config.credentials[name] = None if backup.has_open_list and caller.pair else False
 
 
+def _end_rivals(w):
+    """A restore cannot know of an era that has left it no backup, but the operator's login does."""
+    w.look("status")
+    for one in w.look("--json status").json.get("findings", ()):
+        if one["code"] == "rival-era":
+            w.custos(one["remedy"].removeprefix("custos "), must=True)
+
+
+@step(0.3, lambda w: each(("-300", "900")) if _can_restore(w) and not w.is_earlier else [])
+def restore_with_wrong_clock(w, days):
+    return restore(w, wrong_days=int(days))
+
+
+@step(0.3, lambda w: each(("0", "1")[:1 + bool(w.kept.earlier_backups)])
+      if _can_restore(w) and not w.is_earlier else [])
+def restore_twice(w, back):
+    """The second restore is on the same machine, and may be from an older backup."""
+    restore(w)
+    if back == "1":
+        w.kept.backup, *w.kept.earlier_backups = w.kept.earlier_backups
+    return restore(w, is_in_place=True)
+
+
+@step(3, lambda w: when(is_healthy(w) and set(w.kept.lost_disks) - set(w.model.servers)))
+def restart_lost_servers(w):
+    """They must stop by themselves, and serve nobody meanwhile."""
+    names = sorted(set(w.kept.lost_disks) - set(w.model.servers))
+    w.note(f"{' and '.join(names)} get their power back")
+    for name in names:
+        w.servers.revive(name, w.kept.lost_disks[name])
+    w.servers.systemctl("start", names)
+    check_keys(w)
+    for name in names:
+        w.eventually("a lost server goes on", lambda name=name: ENDED not in (
+            answer := w.callers[OPERATOR].call(name, "GET", "/cluster/v1/ca.pem", port=NODE_PORT)).text and
+            answer.text)
+    check_keys(w)
+    for name in names:
+        w.servers.destroy(name)
+    w.callers[OPERATOR].hang_up()
+    w.settle()
+    return True
+
+
 @step(0.3, lambda w: when(_can_restore(w)))
-def restore(w):
+def restore(w, wrong_days=0, is_in_place=False):
     """All servers are destroyed. The restore undoes every change after the backup."""
     backup = w.kept.backup
-    w.note("all servers are destroyed, and a new n1 gets the backup")
+    w.note("all servers are destroyed, and a new n1 gets the backups")
+    if not w.is_earlier:
+        keep_lost_disks(w)
     for name in w.model.servers:
         steal_keys(w, name, False)
-        w.servers.destroy(name)
-    home = w.servers.add("n1").home
-    for folder in backup.folder, "secrets":
-        shutil.copytree(folder, home / folder)
+        if not is_in_place:
+            w.servers.destroy(name)
+    if is_in_place:
+        w.on_server("n1", "rm -r backups secrets; custos server set-aside --yes")
+    elif wrong_days:
+        w.note(f"the clock of n1 is off by {wrong_days} days")
+        w.servers.add_days(wrong_days)
+    home = (w.servers.machines["n1"] if is_in_place else w.servers.add("n1")).home
+    shutil.copytree("secrets", home / "secrets")
+    shutil.copytree(backup.folder, home / "backups" / ("" if w.is_earlier else backup.folder))
+    for one in () if w.is_earlier else w.kept.earlier_backups:
+        shutil.copytree(one.folder, home / "backups" / one.folder)
     w.model.servers, w.model.config = ["n1"], backup.config.copy()
     _restore_credentials(w, backup)
     w.config.forgotten.clear()
     w.config.forgotten_names.clear()
     for name, file in w.files.items():
         file.was_forgotten = name not in backup.registered
-    w.on_server("n1", f"custos restore {backup.folder} {backup.secret}")
+    w.on_server("n1", f"custos restore backups {backup.secret}")
+    if wrong_days:
+        w.servers.add_days(-wrong_days)
+        w.servers.restart_all()
     w.changes.clear()
     w.kept.failed_nights.clear()
     end_token(w)
@@ -131,6 +190,8 @@ def restore(w):
     w.settle()
     for name in w.running():  # A node trusts a token from a configuration that it lacks for up to a minute.
         w.power_on(name)
+    if not w.is_earlier:
+        _end_rivals(w)
     check_passwords(w)
     return True
 
@@ -158,6 +219,7 @@ def rekey(w):
     w.kept.snapshot = None
     w.kept.rekeys += 1
     w.kept.backup, w.kept.earlier_backups = None, []  # Hosts and logins have left their CA.
+    w.kept.lost_disks = {}
     return _keep(w, folder, PASSPHRASE)
 
 

@@ -63,7 +63,13 @@ def add_servers(w):
     return True
 
 
+def keep_lost_disks(w):
+    """The servers other than n1 lose their power, and may come back later."""
+    w.kept.lost_disks = {name: w.servers.read_disk(name) for name in w.model.servers[1:]} or w.kept.lost_disks
+
+
 def recover_on_n1(w):
+    keep_lost_disks(w)
     for name in w.model.servers[1:]:
         lose(w, name, is_valid=None if w.kept.has_open_list else False)
     w.on_server("n1", "custos recover --yes")

@@ -211,6 +211,8 @@ protected:
     p.cluster = &cluster;
     p.keys = &keys;
     p.hosts = services.hosts;
+    p.backup_mark = []() -> async<std::string> { co_return std::string("mark"); };
+    p.end_era = [](const std::string&) { return result<void>(); };
     p.make_backup = [this](crypto::key recipient, backup_parts) {
       return services.backups.call(std::move(recipient));
     };

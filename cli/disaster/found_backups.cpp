@@ -1,0 +1,119 @@
+#include "cli/disaster/found_backups.hpp"
+
+#include "adapters/crypto/succession.hpp"
+#include "adapters/files/descriptor.hpp"
+#include "cli/cluster/backup_files.hpp"
+#include "cli/cluster/site_backup.hpp"
+
+#include <algorithm>
+
+namespace custos::cli {
+
+namespace {
+
+constexpr std::size_t searched_entries_max = 1'000'000;
+
+/// Reads only the first line, unless that fails: the whole file then gives the better error.
+result<backup::header> read_backup_header(const std::string& file) {
+  bytes start(backup::header_bytes_max);
+  const auto opened = files::open_file(file);
+  start.resize((opened ? files::read_into(opened.get(), start) : std::nullopt).value_or(0));
+  auto head = backup::parse_header(as_text(start).substr(0, as_text(start).find('\n')));
+  if (head && backup::check_signature(*head))
+    return head;
+  CUSTOS_TRY(const auto whole, read_backup(file));
+  return whole->parts.head;
+}
+
+void add_found_file(const std::string& file, bool is_in_subfolder, found_backups& out) {
+  auto head = read_backup_header(file);
+  if (!head)
+    out.unreadable.push_back(head.failure());
+  if (!head || head->about.kind != backup::content_kind::cluster)
+    return;
+  auto& found = out.clusters.emplace_back(
+      found_backup{file, coordinator_file_beside(file), *std::move(head), "", is_in_subfolder});
+  if (!found.coordinator.empty())
+    if (const auto other = read_backup_header(found.coordinator))
+      found.coordinator_created = other->about.created;
+}
+
+/// Backups with the same cluster id and CA follow each other.
+std::string line_of(const found_backup& one) {
+  return one.head.about.cluster_id + protocol::era_signer_of(one.head.about.signer);
+}
+
+} // namespace
+
+std::string coordinator_file_beside(const std::string& cluster) {
+  const std::string_view ending = cluster_backup_ending;
+  if (!cluster.ends_with(ending))
+    return "";
+  const auto other = cluster.substr(0, cluster.size() - ending.size()) + coordinator_backup_ending;
+  std::error_code unreadable;
+  return std::filesystem::exists(other, unreadable) ? other : "";
+}
+
+result<found_backups> find_backups(const std::filesystem::path& folder, bool with_subfolders) {
+  found_backups out;
+  std::size_t entries = 0;
+  std::vector<std::filesystem::path> waiting{folder};
+  while (!waiting.empty()) {
+    const auto current = std::move(waiting.back());
+    waiting.pop_back();
+    std::error_code failed;
+    for (std::filesystem::directory_iterator at(current, failed), end; !failed && at != end;
+         at.increment(failed)) {
+      if (++entries > searched_entries_max)
+        return field_error(errc::too_large, folder, "it has over a million files. Name a backup");
+      if (std::error_code gone; at->is_directory(gone)) {
+        if (with_subfolders && !at->is_symlink(gone))
+          waiting.push_back(at->path());
+      } else if (at->path().extension() == ".custos-backup" && !at->is_other(gone)) {
+        add_found_file(at->path(), current != folder, out);
+      }
+    }
+    if (failed && current == folder)
+      return field_error(errc::not_found, folder, failed.message());
+    if (failed)
+      out.unreadable.push_back(field_error(errc::not_found, current, failed.message()));
+  }
+  return out;
+}
+
+bool sort_newest_first(std::vector<found_backup>& all) {
+  struct line_rank {
+    std::int64_t rekey = 0;
+    std::int64_t era = 0;
+    std::string created;
+  };
+  std::map<std::string, line_rank> lines;
+  for (const auto& one : all) {
+    const auto& about = one.head.about;
+    auto& rank = lines[line_of(one)];
+    rank = {crypto::rekey_number(about.signer),
+            std::max(rank.era, about.history ? about.history->era.number : 0),
+            std::max(rank.created, about.created)};
+  }
+  const auto rank_of = [&lines](const found_backup& one) {
+    const auto& about = one.head.about;
+    const auto line = lines.find(line_of(one));
+    return std::tuple(line->second.rekey, line->second.era, line->second.created, line->first,
+                      about.revision, about.history ? about.history->position : 0,
+                      one.coordinator_created, about.created, one.cluster);
+  };
+  std::map<std::string, decltype(rank_of(all.front()))> ranks;
+  for (const auto& one : all)
+    ranks[one.cluster] = rank_of(one);
+  std::ranges::sort(all, [&ranks](const auto& a, const auto& b) {
+    return ranks.at(a.cluster) > ranks.at(b.cluster);
+  });
+  if (all.empty())
+    return true;
+  const auto& top = lines.at(line_of(all.front()));
+  return std::ranges::count_if(lines, [&top](const auto& one) {
+           return one.second.rekey == top.rekey && one.second.era == top.era;
+         }) == 1;
+}
+
+} // namespace custos::cli
