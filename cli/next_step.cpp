@@ -64,7 +64,10 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
     return "Changes need a majority of the nodes. Check `custos cluster status`, start the missing "
            "nodes, and repeat the command.";
   const bool unanswered = e.code == errc::unavailable || e.code == errc::timeout;
-  const bool unknown = e.code == errc::unauthenticated || e.code == errc::forbidden;
+  const bool is_about_backup =
+      e.field == "passphrase" || e.field == "recipient-key" || e.field.ends_with(".custos-backup");
+  const bool unknown =
+      (e.code == errc::unauthenticated || e.code == errc::forbidden) && !is_about_backup;
   if ((unanswered || unknown) && !given.certificate.empty())
     if (auto expired = about_expired(given.certificate, now); !expired.empty())
       return expired;

@@ -1,6 +1,7 @@
 #include "cli/disaster/chosen_backup.hpp"
 
 #include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/disaster/found_backups.hpp"
 #include "cli/offsite/backup_store.hpp"
@@ -49,6 +50,13 @@ std::string public_recipients_of(const backup::header& head) {
   return out;
 }
 
+std::string about_rivals(const std::string& first, const std::vector<std::string>& others) {
+  return "the backups are of the clusters " + first + " and " + text::joined(others) +
+         ", and none has ended the others. The first has the latest date, so it comes first. Name "
+         "a file to choose yourself. On the site that goes on, run `custos cluster end-era` with "
+         "each other id";
+}
+
 /// One search of a folder, which collects its warnings.
 class folder_search {
 public:
@@ -62,10 +70,9 @@ public:
       warnings_.push_back(shown(one.field) + " is skipped: " + one.message);
     auto& all = found.clusters;
     CUSTOS_CHECK(keep_one_site(all));
-    if (!sort_newest_first(all))
-      warnings_.emplace_back(
-          "the backups are of several clusters, none of which is known to follow "
-          "the others, so their dates decide. Name a file to choose yourself");
+    const auto rivals = sort_newest_first(all);
+    if (!rivals.empty())
+      warnings_.insert(warnings_.begin(), about_rivals(all.front().head.about.cluster_id, rivals));
     const bool needs_coordinator =
         wants_coordinator &&
         std::ranges::any_of(all, [](const auto& one) { return !one.coordinator.empty(); });
@@ -77,11 +84,14 @@ public:
         opened->name = shown(opened->name);
         opened->found = all.size();
         opened->has_newer = !newer.empty();
+        opened->has_rivals = !rivals.empty();
         add_eras(all, *opened);
         warnings_.insert(warnings_.begin(), newer.begin(), newer.end());
-        note_later_date(all, opened->about);
+        if (rivals.empty())
+          note_later_date(all, opened->about);
         return opened;
       }
+      passed_over_.insert(era_in_stored_name(one.cluster));
       newer.push_back("passed over the newer backup " + shown(one.cluster) + " of " +
                       one.head.about.created + ": " + opened.failure().message);
       if (!first_failure ||
@@ -91,6 +101,11 @@ public:
     }
     return first_failure.value_or(
         field_error(errc::not_found, shown_, "it has no backup of a cluster. Name a file"));
+  }
+
+  /// Returns whether a backup of the same era as this file of a store had to be passed over.
+  [[nodiscard]] bool has_passed_over_era_of(const std::string& name) const {
+    return passed_over_.contains(era_in_stored_name(name));
   }
 
   void print_warnings() const {
@@ -149,7 +164,7 @@ private:
     if (latest != all.end() && latest->head.about.created > chosen.created)
       warnings_.push_back("passed over " + shown(latest->cluster) + ", which is dated " +
                           latest->head.about.created +
-                          " but is from earlier in the site's history");
+                          " but is from earlier in the site's history, or from an ended era");
   }
 
   const std::string folder_;
@@ -159,6 +174,7 @@ private:
   std::optional<error> wrong_secret_;
   unsigned wrong_secrets_ = 0;
   std::set<std::string> unopened_;
+  std::set<std::string> passed_over_; ///< Their eras, as era_in_stored_name() returns them.
 };
 
 std::string base_name_of(const std::string& path) {
@@ -187,34 +203,77 @@ std::pair<std::vector<std::string>, std::size_t> download_order(std::vector<std:
   return {std::move(first), count};
 }
 
-result<chosen_backup> choose_in_store(const protocol::backup_destination& place,
+/// Returns the name of the cluster's file, given either file of a backup.
+std::string cluster_file_of(std::string file) {
+  if (const std::string_view other = coordinator_backup_ending; file.ends_with(other))
+    file.replace(file.size() - other.size(), other.size(), cluster_backup_ending);
+  return file;
+}
+
+result<chosen_backup> open_named(const std::string& given, const opener_arguments& with,
+                                 bool wants_coordinator) {
+  const auto file = cluster_file_of(given);
+  CUSTOS_TRY(auto chosen,
+             open_both(file, wants_coordinator ? coordinator_file_beside(file) : "", with));
+  const auto folder = std::filesystem::path(file).parent_path();
+  // The file may be a pipe, or in a folder that cannot be listed.
+  const auto beside = find_backups(folder.empty() ? "." : folder, false);
+  add_eras(beside ? beside->clusters : std::vector<found_backup>(), chosen);
+  return chosen;
+}
+
+/// Downloads these clusters' files, and the coordinator's file of each if the store has it.
+result<void> fetch_backups(const backup_store& store, const std::set<std::string>& stored,
+                           std::span<const std::string> clusters) {
+  std::vector<std::string> all(clusters.begin(), clusters.end());
+  for (const auto& one : clusters)
+    if (auto other = one.substr(0, one.rfind(cluster_backup_ending)) + coordinator_backup_ending;
+        stored.contains(other))
+      all.push_back(std::move(other));
+  return store.fetch(all);
+}
+
+result<chosen_backup> choose_in_store(protocol::backup_destination place,
                                       const opener_arguments& with, bool wants_coordinator) {
   if (place.url.starts_with("sftp:") && place.known_hosts.empty())
     warn("without --known-hosts, any server at that address is believed");
+  const auto named =
+      place.url.ends_with(".custos-backup") ? cluster_file_of(base_name_of(place.url)) : "";
+  if (!named.empty())
+    place.url.erase(place.url.rfind('/'));
+  const auto shown = place.url.substr(0, place.url.find_last_not_of('/') + 1);
   CUSTOS_TRY(const auto store, backup_store::open(place));
   CUSTOS_TRY(const auto names, store->list());
   const std::set<std::string> stored(names.begin(), names.end());
   const auto [order, first] = download_order(names);
-  if (order.empty())
+  if (order.empty() || (!named.empty() && !stored.contains(named)))
     return field_error(errc::not_found, place.url,
-                       "it has no backup of a cluster. Check the folder");
+                       "it has no backup " + (named.empty() ? "of a cluster" : named) +
+                           ". Check the folder");
+  if (!named.empty()) {
+    std::vector<std::string> wanted(1, named); // The others show which eras a restore has to end.
+    std::ranges::remove_copy(std::span(order).first(first), std::back_inserter(wanted), named);
+    CUSTOS_CHECK(fetch_backups(*store, stored, wanted));
+    auto chosen = open_named(store->downloads() / named, with, wants_coordinator);
+    if (chosen)
+      chosen->name = shown + "/" + named;
+    return chosen;
+  }
   for (std::size_t fetched = 0, wanted = first;; wanted = std::min(order.size(), 4 * wanted)) {
-    std::vector<std::string> next;
-    for (; fetched < wanted; ++fetched) {
-      next.push_back(order[fetched]);
-      const auto other = order[fetched].substr(0, order[fetched].rfind(cluster_backup_ending)) +
-                         coordinator_backup_ending;
-      if (stored.contains(other))
-        next.push_back(other);
-    }
-    CUSTOS_CHECK(store->fetch(next));
-    folder_search search(store->downloads(),
-                         place.url.substr(0, place.url.find_last_not_of('/') + 1), with);
+    CUSTOS_CHECK(
+        fetch_backups(*store, stored, std::span(order).subspan(fetched, wanted - fetched)));
+    fetched = wanted;
+    folder_search search(store->downloads(), shown, with);
     auto chosen = search.choose(wants_coordinator);
-    // If the newest ones do not open, the choice may be older than the next that is still missing.
-    if (wanted < order.size() &&
-        (chosen ? chosen->has_newer && base_name_of(chosen->name) < base_name_of(order[wanted])
-                : chosen.failure().code != errc::invalid_argument))
+    // If the newest ones do not open, one that is still missing may be newer than the choice.
+    const auto may_be_better = [&](const std::string& one) {
+      if (!chosen)
+        return chosen.failure().code != errc::invalid_argument;
+      return era_in_stored_name(one) == era_in_stored_name(chosen->name)
+                 ? base_name_of(one) > base_name_of(chosen->name)
+                 : search.has_passed_over_era_of(one);
+    };
+    if (std::ranges::any_of(std::span(order).subspan(fetched), may_be_better))
       continue;
     search.print_warnings();
     if (chosen)
@@ -255,16 +314,7 @@ result<chosen_backup> choose_backup(const backup_place& place, const opener_argu
     search.print_warnings();
     return chosen;
   }
-  auto file = place.given;
-  if (const std::string_view other = coordinator_backup_ending; file.ends_with(other))
-    file.replace(file.size() - other.size(), other.size(), cluster_backup_ending);
-  CUSTOS_TRY(auto chosen,
-             open_both(file, wants_coordinator ? coordinator_file_beside(file) : "", with));
-  const auto folder = std::filesystem::path(file).parent_path();
-  // The file may be a pipe, or in a folder that cannot be listed.
-  const auto beside = find_backups(folder.empty() ? "." : folder, false);
-  add_eras(beside ? beside->clusters : std::vector<found_backup>(), chosen);
-  return chosen;
+  return open_named(place.given, with, wants_coordinator);
 }
 
 } // namespace custos::cli

@@ -22,8 +22,9 @@ struct chosen_backup {
   backup::description about;
   backup::cluster_content cluster;
   std::optional<backup::coordinator_content> coordinator = {};
-  std::size_t found = 1;  ///< So many backups of the site were there.
-  bool has_newer = false; ///< A newer one had to be passed over.
+  std::size_t found = 1;   ///< So many backups of the site were there.
+  bool has_newer = false;  ///< A newer one had to be passed over.
+  bool has_rivals = false; ///< Only a date has decided between its cluster and another.
   /// The eras of the site's backups in the same place, by the ids of their clusters.
   std::map<std::string, protocol::era_facts> eras = {};
 };

@@ -91,6 +91,15 @@ protocol::era_facts era_following(const eras_by_id& earlier, bool ends_them) {
   return out;
 }
 
+bool has_local_era_ended(const std::string& cluster_id) {
+  return std::ranges::any_of(
+      entries_beginning_with(node_data_folder, cluster::era_file_prefix), [&](const auto& file) {
+        return std::ranges::any_of(protocol::era_memory(file).all(), [&](const auto& one) {
+          return one->facts.has_ended(cluster_id);
+        });
+      });
+}
+
 std::string proof_of_local_era(const std::string& cluster_id) {
   return protocol::era_memory(cluster::era_file(node_data_folder, cluster_id)).request_header();
 }

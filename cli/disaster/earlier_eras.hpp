@@ -23,6 +23,9 @@ result<std::vector<std::string>> answering_servers(const cluster::cluster_keys& 
 /// Returns an era that follows all of these. It ends them only if `ends_them` is true.
 protocol::era_facts era_following(const eras_by_id& earlier, bool ends_them);
 
+/// Returns whether the era of this machine's node has ended that of the cluster with this id.
+bool has_local_era_ended(const std::string& cluster_id);
+
 /// Returns the proof of the era of this machine's node, which has this id.
 std::string proof_of_local_era(const std::string& cluster_id);
 

@@ -43,6 +43,40 @@ std::string line_of(const found_backup& one) {
   return one.head.about.cluster_id + protocol::era_signer_of(one.head.about.signer);
 }
 
+/// What the backups of one cluster under one CA show together.
+struct line_of_backups {
+  std::string cluster_id;
+  std::string signer;
+  std::int64_t rekey = 0;
+  protocol::era_facts era;
+  std::string created;         ///< The latest date.
+  std::int64_t successors = 0; ///< So many other lines have ended this one.
+
+  /// Two eras that have ended each other remain rivals.
+  [[nodiscard]] bool succeeds(const line_of_backups& other) const {
+    return signer == other.signer && era.has_ended(other.cluster_id) &&
+           !other.era.has_ended(cluster_id);
+  }
+};
+
+std::map<std::string, line_of_backups> lines_of(const std::vector<found_backup>& all) {
+  std::map<std::string, line_of_backups> out;
+  for (const auto& one : all) {
+    const auto& about = one.head.about;
+    auto& line = out[line_of(one)];
+    line.cluster_id = about.cluster_id;
+    line.signer = protocol::era_signer_of(about.signer);
+    line.rekey = crypto::rekey_number(about.signer);
+    if (about.history)
+      line.era.merge(about.history->era);
+    line.created = std::max(line.created, about.created);
+  }
+  for (auto& one : out)
+    one.second.successors = std::ranges::count_if(
+        out, [&one](const auto& other) { return other.second.succeeds(one.second); });
+  return out;
+}
+
 } // namespace
 
 std::string coordinator_file_beside(const std::string& cluster) {
@@ -81,26 +115,14 @@ result<found_backups> find_backups(const std::filesystem::path& folder, bool wit
   return out;
 }
 
-bool sort_newest_first(std::vector<found_backup>& all) {
-  struct line_rank {
-    std::int64_t rekey = 0;
-    std::int64_t era = 0;
-    std::string created;
-  };
-  std::map<std::string, line_rank> lines;
-  for (const auto& one : all) {
-    const auto& about = one.head.about;
-    auto& rank = lines[line_of(one)];
-    rank = {crypto::rekey_number(about.signer),
-            std::max(rank.era, about.history ? about.history->era.number : 0),
-            std::max(rank.created, about.created)};
-  }
+std::vector<std::string> sort_newest_first(std::vector<found_backup>& all) {
+  const auto lines = lines_of(all);
   const auto rank_of = [&lines](const found_backup& one) {
     const auto& about = one.head.about;
-    const auto line = lines.find(line_of(one));
-    return std::tuple(line->second.rekey, line->second.era, line->second.created, line->first,
-                      about.revision, about.history ? about.history->position : 0,
-                      one.coordinator_created, about.created, one.cluster);
+    const auto& [name, line] = *lines.find(line_of(one));
+    return std::tuple(line.rekey, -line.successors, line.created, name, about.revision,
+                      about.history ? about.history->position : 0, one.coordinator_created,
+                      about.created, one.cluster);
   };
   std::map<std::string, decltype(rank_of(all.front()))> ranks;
   for (const auto& one : all)
@@ -108,12 +130,12 @@ bool sort_newest_first(std::vector<found_backup>& all) {
   std::ranges::sort(all, [&ranks](const auto& a, const auto& b) {
     return ranks.at(a.cluster) > ranks.at(b.cluster);
   });
-  if (all.empty())
-    return true;
-  const auto& top = lines.at(line_of(all.front()));
-  return std::ranges::count_if(lines, [&top](const auto& one) {
-           return one.second.rekey == top.rekey && one.second.era == top.era;
-         }) == 1;
+  std::vector<std::string> rivals;
+  for (const auto& [name, line] : lines)
+    if (const auto& top = lines.at(line_of(all.front()));
+        &line != &top && line.rekey == top.rekey && line.successors == top.successors)
+      rivals.push_back(line.cluster_id);
+  return rivals;
 }
 
 } // namespace custos::cli

@@ -27,8 +27,9 @@ std::string coordinator_file_beside(const std::string& cluster);
 /// itself cannot be read, or has more than a million entries.
 result<found_backups> find_backups(const std::filesystem::path& folder, bool with_subfolders);
 
-/// Puts the newest first: by rekey, era, revision and position in the log. Dates order only backups
-/// that these do not. Returns false if that was the case for two lines of history at the top.
-bool sort_newest_first(std::vector<found_backup>& all);
+/// Puts the newest first: by rekey, by which era has ended which, and by revision and position in
+/// the log. Dates order only backups that these do not. Returns the ids of the clusters that only a
+/// date has put behind the first one.
+std::vector<std::string> sort_newest_first(std::vector<found_backup>& all);
 
 } // namespace custos::cli

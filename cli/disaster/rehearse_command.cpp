@@ -119,8 +119,9 @@ result<boost::json::value> rehearse_restore(session& s, const rehearsal_argument
                       runtime::system_clock_source()()));
   rehearsal done{chosen.name, chosen.about.created};
   CUSTOS_CHECK(try_all_keys(chosen.cluster, done));
-  // A real restore would lose the changes in a newer backup that it has to pass over.
-  s.set_exit_code(done.failed.empty() && !chosen.has_newer ? 0 : 1);
+  // A real restore would lose the changes in a newer backup that it has to pass over, and it may
+  // take the wrong one of two rivals.
+  s.set_exit_code(done.failed.empty() && !chosen.has_newer && !chosen.has_rivals ? 0 : 1);
   return is_for_people(s) ? boost::json::value(describe_rehearsal(done)) : protocol::encode(done);
 }
 

@@ -129,7 +129,15 @@ result<void> restore_local_coordinator(const server_arguments& server, const res
     CUSTOS_TRY(const auto key, crypto::private_key_from_pkcs8(from.principal_key.reveal_secret()));
     CUSTOS_CHECK(install_server_identity("principal", from.principal_pem, key));
   }
-  return restore_coordinator(coordinator_data_folder, {plan.inventory.entries, {}, {}});
+  auto entries = plan.inventory.entries;
+  // A trial or a rival must not add to the backups of the site that goes on.
+  if (!has_local_era_ended(plan.about.cluster_id)) {
+    CUSTOS_TRY(const auto url, remove_backup_destination(entries));
+    if (!url.empty())
+      warn("This copy writes no backups to " + text::printable(url) +
+           ". If it replaces the site, run `custos backup destination set`.");
+  }
+  return restore_coordinator(coordinator_data_folder, {std::move(entries), {}, {}});
 }
 
 /// Lets `custos status` show the age of the restored backup.

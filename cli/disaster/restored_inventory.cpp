@@ -67,18 +67,37 @@ void mark_secret_as_lost(coordinator::recovery_setting& setting) {
     setting.secret_on.insert(server.starts_with(mark) ? server : std::string(mark) + server);
 }
 
+result<std::shared_ptr<rocksdb::kv_store>>
+store_with(const std::vector<rocksdb::kv_entry>& entries) {
+  std::shared_ptr<rocksdb::kv_store> out = rocksdb::make_memory_store();
+  for (const auto& entry : entries) {
+    rocksdb::write_batch one;
+    one.put(entry.key, entry.value);
+    CUSTOS_CHECK(out->write(one));
+  }
+  return out;
+}
+
 } // namespace
+
+result<std::string> remove_backup_destination(std::vector<rocksdb::kv_entry>& entries) {
+  CUSTOS_TRY(const auto store, store_with(entries));
+  CUSTOS_TRY(const auto known, coordinator::inventory::open(store));
+  auto url = known->recovery().destination;
+  CUSTOS_CHECK(known->change_recovery([](auto& setting) {
+    setting.destination.clear();
+    setting.sealed_destination.clear();
+    setting.last_copy = 0;
+  }));
+  CUSTOS_TRY(entries, store->scan(""));
+  return url;
+}
 
 result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>& entries,
                                            const cluster::cluster_keys& keys,
                                            const restored_node& node, const repeated_changes& later,
                                            std::int64_t now) {
-  const auto store = rocksdb::make_memory_store();
-  for (const auto& entry : entries) {
-    rocksdb::write_batch one;
-    one.put(entry.key, entry.value);
-    CUSTOS_CHECK(store->write(one));
-  }
+  CUSTOS_TRY(const auto store, store_with(entries));
   CUSTOS_TRY(const auto known, coordinator::inventory::open(store));
   restored_inventory out;
   CUSTOS_TRY(out.cluster, find_or_add_cluster(*known, keys, now));
@@ -97,11 +116,6 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
       if (service.trust_authority_cluster == out.cluster)
         out.old_names.push_back(service.hostname);
   CUSTOS_CHECK(known->add_member({node.name, out.cluster, node.url, node.ca_pem}));
-  if (node.ca_pem != keys.ca_certificate.pem()) // A trial must not add to the real site's backups.
-    CUSTOS_CHECK(known->change_recovery([](auto& setting) {
-      setting.destination.clear();
-      setting.sealed_destination.clear();
-    }));
   CUSTOS_CHECK(known->change_id()); // Hosts may have later revisions than the backup.
   CUSTOS_CHECK(known->change_recovery(mark_secret_as_lost));
   CUSTOS_TRY(const auto callers,

@@ -25,4 +25,7 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
                                            const restored_node& node, const repeated_changes& later,
                                            std::int64_t now);
 
+/// Removes the destination of backups from a coordinator's entries, and returns its URL if any.
+result<std::string> remove_backup_destination(std::vector<rocksdb::kv_entry>& entries);
+
 } // namespace custos::cli

@@ -172,7 +172,8 @@ result<void> copy_elsewhere(const global_options& options, const backup_plan& pl
   if (std::error_code unreadable;
       !std::filesystem::exists(std::filesystem::symlink_status(backup_hook, unreadable)))
     return copied;
-  report_night(options, {"", 0, true, "", true});
+  if (!plan.lacks_coordinator)
+    report_night(options, {"", 0, true, "", true});
   CUSTOS_TRY(const bool has_run, runtime::run_program({backup_hook, cluster, coordinator}));
   if (!has_run)
     return field_error(errc::unavailable, backup_hook,
@@ -234,7 +235,9 @@ result<boost::json::value> back_up_server(session& s, const global_options& opti
   auto done = work_through_night(s, options, plan, series, night);
   if (!done)
     night.problem = problem_of(done.failure());
-  report_night(options, night);
+  // A standby backs up changes only during an outage, so no later report would replace this one.
+  if (!series.is_of_changes || !plan.lacks_coordinator)
+    report_night(options, night);
   return done;
 }
 

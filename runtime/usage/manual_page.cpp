@@ -113,21 +113,20 @@ std::string command_entry(const std::string& path, const command_usage& c) {
 }
 
 /// Groups get a heading each; commands without a group come first.
-std::string commands_of(const command_usage& program) {
+std::string commands_of(const std::string& prefix, const command_usage& parent) {
   std::string out;
-  for (const auto& c : program.commands)
+  for (const auto& c : parent.commands)
     if (c.commands.empty())
-      out += command_entry(program.name + " " + c.name, c);
-  for (const auto& group : program.commands) {
+      out += command_entry(prefix + " " + c.name, c);
+  for (const auto& group : parent.commands) {
     if (group.commands.empty())
       continue;
-    const auto path = program.name + " " + group.name;
+    const auto path = prefix + " " + group.name;
     out += ".SS " + roff_text(path) + "\n" + roff_paragraph(sentence(group.description)) +
            notes_text(group.notes);
     for (const auto& o : group.options)
       out += option_entry(o);
-    for (const auto& c : group.commands)
-      out += command_entry(path + " " + c.name, c);
+    out += commands_of(path, group);
   }
   return out;
 }
@@ -187,7 +186,7 @@ std::string manual_page(const command_usage& program, const manual_notes& notes,
          section("NAME", roff_text(program.name) + " \\- " + roff_text(notes.summary) + "\n") +
          section("SYNOPSIS", roff_paragraph(synopsis)) +
          section("DESCRIPTION", roff_paragraph(sentence(program.description))) +
-         section("OPTIONS", options) + section("COMMANDS", commands_of(program)) +
+         section("OPTIONS", options) + section("COMMANDS", commands_of(program.name, program)) +
          section("ENVIRONMENT", environment_of(program, notes)) +
          section("FILES", files_of(program, notes)) + section("EXIT STATUS", exit_status()) +
          section("EXAMPLES",

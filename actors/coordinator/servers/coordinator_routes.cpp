@@ -69,6 +69,10 @@ result<std::string> admit_coordinator(const rooms& in, call& c) {
 async<reply> join_group(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto* const group, group_of(in));
   CUSTOS_CO_CHECK(co_await check_joining_key(in, c));
+  // If the other servers are lost next, the new coordinator has to know the node of its own server.
+  constexpr std::chrono::milliseconds node_patience{1000};
+  for (const auto& cluster : in.authorities.ids())
+    co_await in.authorities.look_at(nullptr, cluster, node_patience);
   const auto before = group->status();
   const auto admit = [&] { return admit_coordinator(in, c); };
   CUSTOS_CO_TRY(auto welcome, co_await change_group(in, admit));

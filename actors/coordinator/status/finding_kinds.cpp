@@ -149,11 +149,11 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
     {"backup-late", severity::warning, passes, "Backups", own,
      "Daily backups are on, but the last backup is from {time}."},
     {"night-failed", severity::warning, passes, "Backups", own,
-     "The daily backup on {subjects} failed at {time}: {detail}"},
+     "The automatic backup on {subjects} failed at {time}: {detail}"},
     {"night-incomplete", severity::warning, passes, "Backups", own,
-     "The daily backup on {subjects} was stored at {time}, but did not finish: {detail}"},
+     "The automatic backup on {subjects} was stored at {time}, but did not finish: {detail}"},
     {"night-running", severity::unknown, passes, "Backups", own,
-     "The hook of the daily backup on {subjects} began at {time}, and is still running or was "
+     "The hook of the backup on {subjects} began at {time}, and is still running or was "
      "killed."},
     {"night-missed", severity::warning, passes, "Backups", own,
      "Server {subjects} has reported no daily backup since {time}."},

@@ -12,6 +12,7 @@ from release.released_site import HOST, LAPTOP, SERVERS, SPARE, node_url
 
 SECRET = ".config/custos/backup-passphrase"
 RESTORE = "custos restore backups --passphrase-file secret"
+REHEARSE = "custos backup rehearse backups --passphrase-file secret"
 HEALTH = "curl --silent --insecure --dump-header - {}/healthz"
 ENDED = "belongs to an ended era"
 
@@ -97,8 +98,16 @@ class Eras(BoundSiteTest):
         self.assertIn("still answers", self.run_on(SPARE, RESTORE).stderr)
         self.show(SPARE, "n1")
         self.assertTrue(all(map(self.serves, SERVERS)))
+        self.run_on(SPARE, "custos backup daily --out rival")
+        self.copy(SPARE, "rival", "n1", "backups/rival")
+        self.assert_fails("n1", REHEARSE, "none has ended the others")
         [rival] = (one for one in self.site.custos("status")["findings"] if one["code"] == "rival-era")
         self.run_on(LAPTOP, rival["remedy"])
+        # The rival has the higher number and the latest date, but the site has ended it.
+        self.wait_result("n1", f"custos backup daily --out backups >&2; {REHEARSE}", lambda done: not done.returncode)
+        self.run_on(SPARE, "custos backup daily --out later")
+        self.copy(SPARE, "later", "n1", "backups/later")
+        self.assertIn("backup: backups/daily-", self.run_on("n1", REHEARSE).stdout)
         self.show("n2", SPARE)
         self.wait_stopped(SPARE)
         self.assertNotIn("rival", json.dumps(self.site.custos("status")))

@@ -42,7 +42,7 @@ class Findings(BoundSiteTest):
         self.assertEqual(last_backup(), stored)
 
         expected = {"night-failed", "night-incomplete"}
-        self.assertIn("The daily backup on n1 failed", self.wait_check(WARNING, *expected).stdout)
+        self.assertIn("The automatic backup on n1 failed", self.wait_check(WARNING, *expected).stdout)
         self.assertIn("backup-hook: it failed", self.run_on(LAPTOP, "custos status").stdout)
         self.assertEqual({one["code"] for one in self.report()["findings"] if one["severity"] != "notice"},
                          expected)
@@ -57,7 +57,7 @@ class Findings(BoundSiteTest):
 
         self.run_on("n3", "systemctl stop custos-coordinator; ! custos backup daily || exit 1; "
                           "systemctl start custos-coordinator")
-        self.assertIn("The daily backup on n3 failed", self.wait_check(WARNING, "night-failed").stdout)
+        self.assertIn("The automatic backup on n3 failed", self.wait_check(WARNING, "night-failed").stdout)
         self.run_on("n3", "printf '#!/bin/sh\\nkill -KILL $PPID\\n' > /etc/custos/backup-hook; "
                           "chmod +x /etc/custos/backup-hook; ! custos backup daily || exit 1")
         self.wait_check(UNKNOWN, "night-running")
@@ -96,6 +96,7 @@ class Findings(BoundSiteTest):
 
         self.run_on(LAPTOP, "custos backup restore-object later/*-cluster.* provider/disk "
                             "--passphrase-file secret; custos backup create")
+        self.run_on("n1", "custos backup enable --replace; custos backup daily")  # The lost n1 had the secret.
         self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
         self.wait_check(0)
         self.assertEqual(self.site.custos(f"provider why disk {HOST}")["opens_its_keys"], "yes")

@@ -59,7 +59,9 @@ custos host quarantine {HOST} on --reason stolen""")
 
         # The restored site goes on copying, and a failure shows.
         self.run_on("n1", "custos backup daily")
-        self.assertIn("opens 2 of the 2 keys", self.run_on("n1", "custos backup rehearse --passphrase-file secret").stdout)
+        rehearsed = self.run_on("n1", "custos backup rehearse --passphrase-file secret").stdout
+        self.assertIn("opened: 2\n", rehearsed)
+        self.assertIn("failed: none\n", rehearsed)
         store.server.kill()
         self.assert_fails("n1", "custos backup daily", "rclone failed")
         self.assertIn("night-incomplete", self.codes())
@@ -92,6 +94,14 @@ custos host quarantine {HOST} on --reason stolen""")
         self.assertEqual(self.site.custos(f"backup rehearse {opening}")["opened"], 1)
 
         newest = max(store.folder.glob("prod/*-cluster.custos-backup"))
+        named = f"backup rehearse {store.url}/{newest.name} {store.options} --passphrase-file"
+        self.assertEqual(self.site.custos(f"{named} secret")["backup"], f"{store.url}/{newest.name}")
+        self.site.renew(SPARE)
+        self.hand_over(SPARE, {**store.files, "secret": self.run_on(LAPTOP, "cat secret").stdout, "wrong": "x" * 20})
+        self.assertNotIn("Log in", self.run_on(SPARE, f"custos {named} wrong", check=False).stderr)
+        self.assertIn("writes no backups to", self.run_on(SPARE, f"custos restore {opening}").stderr)
+        self.run_on(SPARE, "custos backup daily")
+        self.assertEqual(max(store.folder.glob("prod/*-cluster.custos-backup")), newest)
         newest.write_bytes(newest.read_bytes()[:-10])
         done = self.run_on(LAPTOP, f"custos backup rehearse {opening}", check=False)
         self.assertEqual(done.returncode, 1)
