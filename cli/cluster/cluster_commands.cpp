@@ -12,6 +12,7 @@
 #include "cli/cluster/node_names.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/coordinator/key_list_commands.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/readable.hpp"
 #include "cli/rekey/rekey_command.hpp"
@@ -288,6 +289,17 @@ result<std::optional<std::string>> current_role(session& s, const std::string& n
   return std::optional<std::string>();
 }
 
+/// Returns the role that the coordinator knows for the name. It returns nothing if no coordinator
+/// answers or it does not know the name, because the nodes issue certificates without one.
+std::optional<std::string> role_at_coordinator(session& s, const std::string& name) {
+  const auto people = s.ask("GET", std::string(administrators_path));
+  if (people && people->is_array())
+    for (const auto& one : people->get_array())
+      if (json::text_of(json::object_in(one), "name") == name)
+        return json::text_of(json::object_in(one), "role_at_coordinator");
+  return std::nullopt;
+}
+
 result<bj::object> make_certificate(session& s, const certificate_arguments& a) {
   CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
   CUSTOS_TRY(const auto url, chosen_node(s, a.node));
@@ -295,12 +307,20 @@ result<bj::object> make_certificate(session& s, const certificate_arguments& a) 
   const auto role = a.role.empty() ? before.value_or("administrator") : a.role;
   if (before && *before != role)
     s.warn("this also makes the existing keys of " + a.name + " those of an " + role +
-           ". To end them, run `custos admin remove " + a.name + "` first");
+           " at the nodes. To end them, run `custos admin remove " + a.name + "` first");
   CUSTOS_TRY(const auto issued, issue_credentials(s, url, a.name, role));
   CUSTOS_CHECK(write_credentials(a.out_dir, a.name, issued.certificate, issued.private_key));
-  return bj::object{{"certificate", a.out_dir + "/" + a.name + ".crt"},
-                    {"private_key", a.out_dir + "/" + a.name + ".key"},
-                    {"role", role}};
+  bj::object out{{"certificate", a.out_dir + "/" + a.name + ".crt"},
+                 {"private_key", a.out_dir + "/" + a.name + ".key"},
+                 {"role", role}};
+  const auto other = before ? role_at_coordinator(s, a.name) : std::nullopt;
+  if (other && !other->empty() && *other != role) {
+    out["role_at_coordinator"] = *other;
+    s.warn("at the coordinator, this key has the role " + *other + " like all keys of " + a.name +
+           ". To change both roles, run `custos admin remove " + a.name +
+           "` and `custos admin token " + a.name + " --role " + role + "`");
+  }
+  return out;
 }
 
 void add_addresses(CLI::App* c, std::vector<std::string>& addresses, std::string& of_cluster) {

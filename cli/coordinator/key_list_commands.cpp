@@ -83,6 +83,20 @@ result<void> confirm_lapses(session& s, std::int64_t days, bool yes) {
   return confirm_at_terminal(s, yes, "Their owners then need a new login.");
 }
 
+/// Warns of keys with the coordinators' name that belong to no server, because they need no code.
+result<void> warn_of_keys_without_code(session& s) {
+  CUSTOS_TRY(const auto all, s.ask("GET", with_cluster(s, administrators_path)));
+  for (const auto& item : rows_of_accepted_keys(all.is_array() ? all.get_array() : bj::array()))
+    if (const auto& row = item.get_object();
+        json::text_of(row, "name") == protocol::coordinator_owner &&
+        json::text_of(row, "server").empty())
+      s.warn("the key " + json::text_of(row, "key") +
+             " of `coordinator` needs no code, and no server is known to use it. If none does, run "
+             "`custos admin remove coordinator --key-id " +
+             json::text_of(row, "key") + "`");
+  return {};
+}
+
 result<bj::value> show_or_set_key_policy(session& s, const key_policy_arguments& a) {
   protocol::key_policy_change change;
   if (a.opens)
@@ -94,6 +108,8 @@ result<bj::value> show_or_set_key_policy(session& s, const key_policy_arguments&
     return s.ask("GET", with_cluster(s, key_policy_path));
   if (a.lapse_days.value_or(0) != 0)
     CUSTOS_CHECK(confirm_lapses(s, a.lapse_days.value_or(0), a.yes));
+  if (change.requires_code.value_or(false))
+    CUSTOS_CHECK(warn_of_keys_without_code(s));
   CUSTOS_TRY(auto policy, change_key_policy(s, change));
   if (change.requires_code.value_or(false))
     s.say("Run `custos admin unlock CODE` before backups and changes of access. Administrators "

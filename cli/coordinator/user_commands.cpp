@@ -5,6 +5,7 @@
 #include "adapters/process/password_input.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
+#include "cli/coordinator/outliving_access.hpp"
 #include "cli/known_names.hpp"
 
 #include <boost/json.hpp>
@@ -117,6 +118,14 @@ void add_role_commands(command_set& commands) {
              {"DELETE", fixed(roles_path), "Its name"});
 }
 
+result<bj::value> remove_user(session& s, const std::string& name) {
+  CUSTOS_TRY(auto answer, s.ask("DELETE", std::string(users_path) + "/" + segment(name)));
+  if (!s.options().as_task)
+    for (const auto& warning : outliving_access(s, name))
+      s.warn(warning);
+  return answer;
+}
+
 } // namespace
 
 void add_user_commands(command_set& commands) {
@@ -144,8 +153,9 @@ void add_user_commands(command_set& commands) {
   roles->add_option("--set", r.roles, "All roles of the user")->delimiter(',')->required();
 
   add_shown(commands, group, "list", "List all users with their roles", fixed(users_path));
-  add_single(commands, group, "remove", "Delete a user; ends the user's sessions",
-             {"DELETE", fixed(users_path), "Its name"});
+  const auto [remove, name] =
+      commands.command(group, "remove", "Delete a user; ends the user's sessions", remove_user);
+  remove->add_option("name", name, "Its name")->required();
   add_role_commands(commands);
 }
 

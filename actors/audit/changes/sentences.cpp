@@ -163,6 +163,7 @@ constexpr action_phrase action_phrases[] = {
     {"cluster.renew", "renewed", "renew", "the certificate of node {}"},
     {"cluster.token", "created", "create", "a join token for a node"},
     {"cluster.revoke_token", "revoked", "revoke", "token {}"},
+    {"cluster.report_key", "reported", "report", "the use of a key of {}"},
     {"cluster.certificate", "created", "create", "a certificate for {}"},
     {"cluster.rotate_data_key", "rotated", "rotate", "the cluster's data key"},
     {"cluster.move_log", "moved", "move", "the cluster's log"},

@@ -55,8 +55,20 @@ async<http::response> take_key_uses(const node_ports& ports, const routed_reques
     co_return protocol::needs_code();
   CUSTOS_CO_CHECK(check_list_is_kept(ports));
   CUSTOS_CO_TRY(auto uses, read_key_uses(r));
-  r.records_itself(); // Only a key that is collected gets a record.
-  CUSTOS_CO_CHECK(co_await store_key_uses(ports, std::move(uses)));
+  r.records_itself();
+  // The coordinator reports uses all day, so only a key that it has collected gets a record.
+  std::vector<audit_record> records;
+  if (r.principal != audit::coordinator_actor)
+    for (const auto& use : uses)
+      records.push_back(record_of(
+          r, "cluster.report_key", use.owner, "",
+          audit::record_details().add("key_id", nullptr, boost::json::string(use.key_id)).text()));
+  if (!records.empty())
+    r.intends(records);
+  const auto stored = co_await store_key_uses(ports, std::move(uses));
+  for (const auto& record : records)
+    ports.audit(ended_or_unknown(record, stored));
+  CUSTOS_CO_CHECK(stored);
   co_return shown_key_list(ports);
 }
 

@@ -117,6 +117,20 @@ class Keys(KeySite):
         self.assertIn("uses this key",
                       self.run_as(None, "admin", "remove", "coordinator", "--key-id", own).stderr)
 
+    def test_the_removal_of_a_user_names_what_outlives_them(self):
+        s, secret = self.stack, self.secret_file()
+        s.custos("user", "add", "eve", "--roles", "administrator", "--password-file", secret)
+        s.custos("--user", "eve", "--user-password-file", secret, "user", "add", "bob", "--roles", "Auditor",
+                 "--password-file", secret, environment={"CUSTOS_CERT": "", "CUSTOS_KEY": ""})
+        self.assertIn("eve chose the password of bob", self.run_as(None, "user", "remove", "eve").stderr)
+
+    def test_a_certificate_names_the_role_that_stays_at_the_coordinator(self):
+        self.add_person("ann")
+        done = self.run_as(None, "cluster", "certificate", "--name", "ann", "--role", "auditor", "--out-dir",
+                           self.folder / "x", "--node", self.stack.nodes["n1"]["url"])
+        self.assertIn("at the coordinator, this key has the role administrator", done.stderr)
+        self.assertIn("role_at_coordinator: administrator", done.stdout)
+
     def test_a_restore_forgets_newer_keys(self):
         s, before = self.stack, self.add_person("ann")
         self.assertEqual(self.back_up().returncode, 0)
@@ -151,6 +165,7 @@ class Keys(KeySite):
             self.assertEqual(self.call(self.node, line, body)[0], 403, line)
         self.call(self.node, "POST /cluster/v1/key-list/uses", {"uses": [{**entry, "used": 1}]})
         self.assertEqual(len(self.keys_of("admin")), 1)
+        wait_for("it has a record", lambda: "cluster.report_key" in self.stack.custos("audit", "changes", "--all"))
 
     def test_unused_logins_lapse(self):
         s, idle, busy = self.stack, self.add_person("ann"), self.add_person("bob")
@@ -177,7 +192,9 @@ class SecondFactor(KeySite):
         s, url = self.stack, self.stack.nodes["n1"]["url"]
         self.assertIn("lock you out", self.run_as(None, "admin", "policy", "--second-factor", "on").stderr)
         secret = s.custos_json("password", "--second-factor", "--password-file", self.secret_file())["secret"]
-        s.custos("admin", "policy", "--second-factor", "on")
+        spare = self.certify("coordinator", "spare")
+        self.assertIn(f"{key_id(spare)[:12]} of `coordinator` needs no code",
+                      self.run_as(None, "admin", "policy", "--second-factor", "on").stderr)
         # A new key is unlocked for its first minutes, and only the coordinator can end that early.
         coordinator = s.folder / "coordinator/coordinator-client"
         self.call(self.node, "POST /cluster/v1/key-list/uses", {"uses": [

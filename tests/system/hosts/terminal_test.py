@@ -88,7 +88,7 @@ class Terminal(unittest.TestCase):
         text = self.custos("--help-all")
         self.assertRegex(text, r"(?s)\nGet started:\n  init .*\nKeys:\n.*\nOptions:\n")
         self.assertRegex(text, r"\nOther commands:\n  completion .*\n( {6}.*\n)*\nOptions:")
-        self.assertRegex(text, r"\nCommands in groups:\n(.*\n)*  server +remove\n")
+        self.assertRegex(text, r"\nCommands in groups:\n(.*\n)*  server +remove, set-aside\n")
         self.assertRegex(self.shown([BINARIES / "custos-host", "--help-all"]),
                          r"\nOther commands:\n  completion .*\n( {6}.*\n)*\nOptions:")
         self.assertNotIn("UINT", self.custos("host join-token --help"))
@@ -110,12 +110,13 @@ class Terminal(unittest.TestCase):
             self.assertIn(f"custos_{kind}_AQA", self.custos(command))
             self.assertRegex(self.stack.custos(*command.split()), "^AQA")
 
-    def test_3_the_list_of_people_has_invitations_and_no_programs(self):
+    def test_3_the_list_of_people_has_invitations_and_every_key(self):
         self.custos("admin token ivy --role operator")
         text = self.custos("admin list")
         self.assertRegex(text, r"\nivy +operator .*invited, and has not logged in yet\n")
         self.assertRegex(text, r"\nadmin +administrator")
-        self.assertNotRegex(text, "coordinator|nodes")
+        self.assertRegex(text, r"\ncoordinator +administrator +[0-9a-f]{12} ")
+        self.assertNotIn("nodes", text)
         self.assertNotIn("ivy", self.stack.custos("admin", "list"))
 
     def test_4_mistakes_name_the_way_out(self):

@@ -114,9 +114,11 @@ class Test:
 
     # ---- what is looked at --------------------------------------------------------------------
 
+    admin = None  # The folder of the credentials, if they are not on the administrator's machine.
+
     def ask(self, node, path, method="GET", body=None, admin=None):
         """A node's answer to the administrator: status and JSON."""
-        home = admin or self.machines["admin"].home / "custos"
+        home = admin or self.admin or self.machines["admin"].home / "custos"
         context = ssl.create_default_context(cafile=home / "ca.crt")
         context.load_cert_chain(home / "admin.crt", home / "admin.key")
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
@@ -426,6 +428,12 @@ class Test:
             self.copy("safe", "m1", f"{name}.custos-backup", to="prod.custos-backup")
             self.copy("safe", "m1", "backup.key")
             self.block("Restore a cluster 1")
+            # The administrator's key is newer than the first backup, so that one does not list it.
+            is_listed = name == "last"
+            self.admin = None
+            self.same("the administrator's access", self.ask("m1", "/config/v1/status")[0],
+                      200 if is_listed else 403)
+            self.admin = None if is_listed else self.machines["m1"].home / "custos"
             self.is_restored(name)
         self.block("Restore a cluster 2")
         if "m1" not in self.machines["admin"].run("custos cluster status").stdout:

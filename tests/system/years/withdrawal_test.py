@@ -121,15 +121,16 @@ systemctl restart custos-host""")
         for name in SERVERS:
             self.run_on(name, "systemctl stop custos-node")
         self.assertIn("refuses gus", self.run_on("n1", "custos admin remove gus --yes", check=False).stderr)
-        self.assertIn("access of gus", self.run_on("n1", "custos audit changes", check=False).stdout)
+        self.assertIn("Administrators.delete gus", self.run_on("n1", "custos audit changes", check=False).stdout)
         self.run_on("n1", "custos audit export > records")
         self.site.systemctl("stop", SERVERS)
         self.run_on("n1", "custos server set-aside --yes; "
                           "custos restore backups --passphrase-file secret --audit records")
-        self.assert_denied("n1", "custos --cert gus.crt --key gus.key host list", "withdrawn")
+        self.assert_denied("n1", "custos --cert gus.crt --key gus.key host list", "has no access")
         self.run_on("n1", "custos cluster rekey --yes")
-        self.assertNotEqual(self.run_on("n1", "custos backup daily; custos backup verify /var/backups/custos/*-cluster.* "
-                                              "--passphrase-file secret", check=False).returncode, 0)
+        self.run_on("n1", "custos backup daily --out later")
+        verified = self.run_on("n1", "custos backup verify later/*-cluster.* --passphrase-file secret", check=False)
+        self.assertIn("passphrase", verified.stderr)
 
     def test_metrics_follow_the_list_on_a_standby_and_through_a_rekey(self):
         self.set_up_new_site()
