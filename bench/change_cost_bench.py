@@ -22,7 +22,7 @@ GROUPS = "/api/custos/v1/trust-authority-clusters/demo/kms/host-groups"
 Change = Callable[[str], object]
 
 
-def caller(stack: Stack, port: int, request: Callable[[str], tuple[str, dict]]) -> Change:
+def caller(stack: Stack, port: int, request: Callable[[str], tuple[str, dict[str, object]]]) -> Change:
     """Returns a function that sends the request for a name over one open connection."""
     context = ssl.create_default_context(cafile=stack.admin / "trusted.pem")
     context.load_cert_chain(stack.admin / "admin.crt", stack.admin / "admin.key")
@@ -51,7 +51,7 @@ def compare(way: str, changes: list[Change], prefix: str, rounds: int) -> None:
             began = time.monotonic()
             changes[which](f"{prefix}-{turn}")
             times[which].append(time.monotonic() - began)
-    now, earlier = map(statistics.median, times)
+    now, earlier = (statistics.median(one) for one in times)
     print(f"a change through {way}: {now / earlier:.2f} of the other build; {now * 1000:.2f} and "
           f"{earlier * 1000:.2f} ms", flush=True)
 

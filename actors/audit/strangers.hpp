@@ -23,7 +23,8 @@ inline constexpr std::string_view nobody = "anonymous";
 /// meaning in a record.
 inline std::string actor_of_person(const std::string& name) {
   const bool is_reserved = name == nobody || name == "cluster" || name == "init" ||
-                           name == "new-server" || name == "restore" || name == "unknown";
+                           name == "new-server" || name == "restore" || name == "root" ||
+                           name == "unknown";
   return is_reserved ? "person:" + name : name;
 }
 /// Returns the name that actor_of_person() was given.

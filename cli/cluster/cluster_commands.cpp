@@ -16,6 +16,7 @@
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/readable.hpp"
 #include "cli/rekey/rekey_command.hpp"
+#include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
@@ -313,7 +314,8 @@ result<bj::object> make_certificate(session& s, const certificate_arguments& a) 
   bj::object out{{"certificate", a.out_dir + "/" + a.name + ".crt"},
                  {"private_key", a.out_dir + "/" + a.name + ".key"},
                  {"role", role}};
-  const auto other = before ? role_at_coordinator(s, a.name) : std::nullopt;
+  const auto other =
+      before && a.name != coordinator_principal ? role_at_coordinator(s, a.name) : std::nullopt;
   if (other && !other->empty() && *other != role) {
     out["role_at_coordinator"] = *other;
     s.warn("at the coordinator, this key has the role " + *other + " like all keys of " + a.name +

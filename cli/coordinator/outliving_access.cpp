@@ -1,8 +1,13 @@
 #include "cli/coordinator/outliving_access.hpp"
 
 #include "actors/audit/changes/logged_change.hpp"
+#include "actors/audit/strangers.hpp"
+#include "actors/coordinator/people/key_list_calls.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/audit/audit_source.hpp"
+#include "cli/coordinator/key_list_commands.hpp"
+#include "cli/since.hpp"
 
 #include <algorithm>
 
@@ -104,6 +109,25 @@ std::vector<std::string> outliving_access(session& s, const std::string& name) {
     out.push_back("the audit log of " + text::joined(unread) +
                   " cannot be read, so a backup that " + name +
                   " has downloaded there is not named here");
+  return out;
+}
+
+std::vector<std::string> outliving_access_and_keys(session& s, const std::string& name) {
+  auto out = outliving_access(s, name);
+  const auto people = s.ask("GET", std::string(administrators_path));
+  if (!people || !people->is_array()) {
+    out.push_back("check `custos admin list --keys` for keys that " + name + " has made");
+    return out;
+  }
+  for (const auto& person : people->get_array())
+    for (const auto& key : json::array_of(json::object_in(person), "keys"))
+      if (json::text_of(json::object_in(key), "by") == audit::actor_of_person(name))
+        out.push_back(coordinator::outliving_key_warning(
+            {.name = "",
+             .owner = json::text_of(json::object_in(person), "name"),
+             .key_id = json::text_of(json::object_in(key), "id"),
+             .by = name,
+             .since = unix_time_of(json::text_of(json::object_in(key), "since")).value_or(0)}));
   return out;
 }
 

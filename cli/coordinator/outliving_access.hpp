@@ -10,4 +10,8 @@ namespace custos::cli {
 /// itself names the keys that the person has made.
 std::vector<std::string> outliving_access(session& s, const std::string& name);
 
+/// Returns the same, and a warning for each accepted key that the person has made. The coordinator
+/// names those itself only when an administrator is removed.
+std::vector<std::string> outliving_access_and_keys(session& s, const std::string& name);
+
 } // namespace custos::cli

@@ -120,9 +120,13 @@ void add_role_commands(command_set& commands) {
 
 result<bj::value> remove_user(session& s, const std::string& name) {
   CUSTOS_TRY(auto answer, s.ask("DELETE", std::string(users_path) + "/" + segment(name)));
-  if (!s.options().as_task)
-    for (const auto& warning : outliving_access(s, name))
-      s.warn(warning);
+  const auto remaining =
+      s.options().as_task ? std::vector<std::string>() : outliving_access_and_keys(s, name);
+  if (!remaining.empty())
+    s.warn("the records have this under the name " + name +
+           ", which a login or an earlier user may have had too:");
+  for (const auto& warning : remaining)
+    s.warn(warning);
   return answer;
 }
 

@@ -28,15 +28,40 @@ result<chosen_backup> open_both(const std::string& cluster, const std::string& c
   return out;
 }
 
-/// Adds the eras of the backups that have the chosen one's name.
-void add_eras(const std::vector<found_backup>& all, chosen_backup& out) {
+/// Adds the eras of the backups that have the chosen one's name. One that may still run counts only
+/// if its coordinator's file opens, because that names the servers that a restore has to ask.
+void add_eras(const std::vector<found_backup>& all, const opener_arguments& with,
+              chosen_backup& out) {
   const auto add = [&out](const backup::description& about) {
     out.eras[about.cluster_id].merge(about.history ? about.history->era : protocol::era_facts());
   };
   add(out.about);
-  for (const auto& one : all)
-    if (one.head.about.name == out.about.name)
-      add(one.head.about);
+  std::map<std::string, const found_backup*> latest;
+  for (const auto& one : all) {
+    const auto& about = one.head.about;
+    if (about.name != out.about.name)
+      continue;
+    add(about);
+    if (auto*& known = latest[about.cluster_id];
+        !one.coordinator.empty() &&
+        (known == nullptr || known->head.about.revision < about.revision))
+      known = &one;
+  }
+  const auto eras = out.eras;
+  for (const auto& [id, newest] : latest) {
+    const auto has_ended_it = [&id = id](const auto& one) { return one.second.has_ended(id); };
+    const bool is_chosen = id == out.about.cluster_id;
+    if (!out.coordinator ||
+        (is_chosen ? newest == nullptr || newest->head.about.revision <= out.about.revision
+                   : std::ranges::any_of(eras, has_ended_it)))
+      continue;
+    auto opened = newest == nullptr ? make_error(errc::not_found, "")
+                                    : open_coordinator_backup(newest->coordinator, with);
+    if (opened)
+      out.other_inventories.push_back(std::move(opened->entries));
+    else if (!is_chosen)
+      out.eras.erase(id);
+  }
 }
 
 /// Returns the keys that open a backup, or an empty text if a passphrase does too.
@@ -50,11 +75,27 @@ std::string public_recipients_of(const backup::header& head) {
   return out;
 }
 
-std::string about_rivals(const std::string& first, const std::vector<std::string>& others) {
-  return "the backups are of the clusters " + first + " and " + text::joined(others) +
-         ", and none has ended the others. The first has the latest date, so it comes first. Name "
-         "a file to choose yourself. On the site that goes on, run `custos cluster end-era` with "
-         "each other id";
+std::string about_rivals(const std::string& first, const backup_rivals& others) {
+  return "the backups are of the clusters " + first + " and " + text::joined(others.ids) +
+         ", and none has ended the others. The first is used unless you name a file. " +
+         (others.has_foreign_ca
+              ? "They were rekeyed separately, so ONE MAY BE A THIEF'S. Compare the ids with "
+                "`custos cluster status`, and keep the site's backups in a new place"
+              : "On the site that goes on, run `custos cluster end-era` with each other id");
+}
+
+std::string base_name_of(const std::string& path) {
+  return path.substr(path.rfind('/') + 1);
+}
+
+/// Only the names of files in a store show their order.
+bool may_be_newer(const std::string& file, const std::string& chosen) {
+  return era_in_stored_name(file).empty() || era_in_stored_name(chosen).empty() ||
+         base_name_of(file) > base_name_of(chosen);
+}
+
+std::string about_half(const std::string& file) {
+  return "passed over the newer backup " + file + ": the cluster's file is not beside it";
 }
 
 /// One search of a folder, which collects its warnings.
@@ -71,7 +112,7 @@ public:
     auto& all = found.clusters;
     CUSTOS_CHECK(keep_one_site(all));
     const auto rivals = sort_newest_first(all);
-    if (!rivals.empty())
+    if (!rivals.ids.empty())
       warnings_.insert(warnings_.begin(), about_rivals(all.front().head.about.cluster_id, rivals));
     const bool needs_coordinator =
         wants_coordinator &&
@@ -83,11 +124,17 @@ public:
       if (opened) {
         opened->name = shown(opened->name);
         opened->found = all.size();
-        opened->has_newer = !newer.empty();
-        opened->has_rivals = !rivals.empty();
-        add_eras(all, *opened);
+        if (!found.halves.empty() && found.halves.rbegin()->first >
+                                         std::max(one.coordinator_created, one.head.about.created))
+          newer.push_back(about_half(shown(found.halves.rbegin()->second)));
+        opened->has_newer =
+            !newer.empty() || std::ranges::any_of(found.unreadable, [&one](const auto& skipped) {
+              return may_be_newer(skipped.field, one.cluster);
+            });
+        opened->has_rivals = !rivals.ids.empty();
+        add_eras(all, with_, *opened);
         warnings_.insert(warnings_.begin(), newer.begin(), newer.end());
-        if (rivals.empty())
+        if (rivals.ids.empty())
           note_later_date(all, opened->about);
         return opened;
       }
@@ -177,10 +224,6 @@ private:
   std::set<std::string> passed_over_; ///< Their eras, as era_in_stored_name() returns them.
 };
 
-std::string base_name_of(const std::string& path) {
-  return path.substr(path.rfind('/') + 1);
-}
-
 /// Returns the clusters' files in the order of their download, and how many of them come first: the
 /// newest few, the newest of each era, and all that the servers have not named.
 std::pair<std::vector<std::string>, std::size_t> download_order(std::vector<std::string> names) {
@@ -218,7 +261,7 @@ result<chosen_backup> open_named(const std::string& given, const opener_argument
   const auto folder = std::filesystem::path(file).parent_path();
   // The file may be a pipe, or in a folder that cannot be listed.
   const auto beside = find_backups(folder.empty() ? "." : folder, false);
-  add_eras(beside ? beside->clusters : std::vector<found_backup>(), chosen);
+  add_eras(beside ? beside->clusters : std::vector<found_backup>(), with, chosen);
   return chosen;
 }
 
@@ -276,8 +319,17 @@ result<chosen_backup> choose_in_store(protocol::backup_destination place,
     if (std::ranges::any_of(std::span(order).subspan(fetched), may_be_better))
       continue;
     search.print_warnings();
-    if (chosen)
-      chosen->found = order.size();
+    if (!chosen)
+      return chosen;
+    chosen->found = order.size();
+    const auto half = std::find_if(stored.rbegin(), stored.rend(), [&](const std::string& one) {
+      return !era_in_stored_name(one).empty() && !stored.contains(cluster_file_of(one)) &&
+             one.ends_with(coordinator_backup_ending) && may_be_newer(one, chosen->name);
+    });
+    if (half != stored.rend()) {
+      warn(text::printable(about_half(shown + "/" + *half)));
+      chosen->has_newer = true;
+    }
     return chosen;
   }
 }

@@ -23,10 +23,12 @@ struct chosen_backup {
   backup::cluster_content cluster;
   std::optional<backup::coordinator_content> coordinator = {};
   std::size_t found = 1;   ///< So many backups of the site were there.
-  bool has_newer = false;  ///< A newer one had to be passed over.
-  bool has_rivals = false; ///< Only a date has decided between its cluster and another.
+  bool has_newer = false;  ///< One that may be newer had to be passed over.
+  bool has_rivals = false; ///< Its cluster is not known to have replaced all others.
   /// The eras of the site's backups in the same place, by the ids of their clusters.
   std::map<std::string, protocol::era_facts> eras = {};
+  /// The coordinator's entries in the newest backup of each of them that may still run.
+  std::vector<std::vector<rocksdb::kv_entry>> other_inventories = {};
 };
 
 /// Opens the backup. In a folder or a store, that is the newest that opens. With

@@ -23,6 +23,7 @@ void add_end_era_command(command_set& commands, CLI::App* group);
 void add_restore_command(command_set& commands);
 void add_recover_command(command_set& commands);
 
+void warn_of_lost_disks();
 /// Waits for this server's coordinator, logs root in, and prints the commands for other servers.
 /// `shown` has more members for the answer in JSON.
 result<void> finish_comeback(session& s, const std::string& passphrase_file,

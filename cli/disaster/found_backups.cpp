@@ -29,6 +29,10 @@ void add_found_file(const std::string& file, bool is_in_subfolder, found_backups
   auto head = read_backup_header(file);
   if (!head)
     out.unreadable.push_back(head.failure());
+  if (const std::string_view ending = coordinator_backup_ending; head && file.ends_with(ending))
+    if (std::error_code unreadable; !std::filesystem::exists(
+            file.substr(0, file.size() - ending.size()) + cluster_backup_ending, unreadable))
+      out.halves.emplace(head->about.created, file);
   if (!head || head->about.kind != backup::content_kind::cluster)
     return;
   auto& found = out.clusters.emplace_back(
@@ -46,16 +50,28 @@ std::string line_of(const found_backup& one) {
 /// What the backups of one cluster under one CA show together.
 struct line_of_backups {
   std::string cluster_id;
-  std::string signer;
-  std::int64_t rekey = 0;
-  protocol::era_facts era;
-  std::string created;         ///< The latest date.
-  std::int64_t successors = 0; ///< So many other lines have ended this one.
+  crypto::certificate ca;
+  std::optional<backup::place_in_history> history; ///< Backups of earlier releases have none.
+  std::string created;                             ///< The latest date.
+  std::int64_t lines_before = 0;                   ///< So many others come first.
+  bool is_replaced = false;                        ///< Another line has certainly taken its place.
 
-  /// Two eras that have ended each other remain rivals.
-  [[nodiscard]] bool succeeds(const line_of_backups& other) const {
-    return signer == other.signer && era.has_ended(other.cluster_id) &&
-           !other.era.has_ended(cluster_id);
+  [[nodiscard]] bool has_ca_of(const line_of_backups& other) const {
+    return protocol::era_signer_of(ca) == protocol::era_signer_of(other.ca);
+  }
+  [[nodiscard]] bool has_ended(const line_of_backups& other) const {
+    return history && history->era.has_ended(other.cluster_id);
+  }
+  /// A higher number proves nothing, because the holder of an old backup can rekey too.
+  [[nodiscard]] bool is_rekey_of(const line_of_backups& other) const {
+    if (crypto::rekey_number(ca) <= crypto::rekey_number(other.ca))
+      return false;
+    if (!history)
+      return !other.history;
+    return std::ranges::any_of(crypto::follow_links({other.ca}, history->links),
+                               [this](const auto& one) {
+                                 return protocol::era_signer_of(one) == protocol::era_signer_of(ca);
+                               });
   }
 };
 
@@ -65,15 +81,23 @@ std::map<std::string, line_of_backups> lines_of(const std::vector<found_backup>&
     const auto& about = one.head.about;
     auto& line = out[line_of(one)];
     line.cluster_id = about.cluster_id;
-    line.signer = protocol::era_signer_of(about.signer);
-    line.rekey = crypto::rekey_number(about.signer);
-    if (about.history)
-      line.era.merge(about.history->era);
+    line.ca = about.signer;
+    if (about.history && line.history)
+      line.history->era.merge(about.history->era);
+    else if (about.history)
+      line.history = about.history;
     line.created = std::max(line.created, about.created);
   }
-  for (auto& one : out)
-    one.second.successors = std::ranges::count_if(
-        out, [&one](const auto& other) { return other.second.succeeds(one.second); });
+  for (auto& [name, line] : out)
+    for (const auto& [other_name, other] : out) {
+      const bool is_rekeyed = other.is_rekey_of(line);
+      // Two eras that have ended each other under one CA remain rivals.
+      const bool is_ended = other.has_ended(line) &&
+                            (is_rekeyed || (other.has_ca_of(line) && !line.has_ended(other)));
+      line.lines_before += is_rekeyed || is_ended ? 1 : 0;
+      line.is_replaced =
+          line.is_replaced || is_ended || (is_rekeyed && other.cluster_id == line.cluster_id);
+    }
   return out;
 }
 
@@ -101,7 +125,10 @@ result<found_backups> find_backups(const std::filesystem::path& folder, bool wit
       if (++entries > searched_entries_max)
         return field_error(errc::too_large, folder, "it has over a million files. Name a backup");
       if (std::error_code gone; at->is_directory(gone)) {
-        if (with_subfolders && !at->is_symlink(gone))
+        if (with_subfolders && at->is_symlink(gone))
+          out.unreadable.push_back(
+              field_error(errc::not_found, at->path(), "it is a link to a folder"));
+        else if (with_subfolders)
           waiting.push_back(at->path());
       } else if (at->path().extension() == ".custos-backup" && !at->is_other(gone)) {
         add_found_file(at->path(), current != folder, out);
@@ -115,12 +142,12 @@ result<found_backups> find_backups(const std::filesystem::path& folder, bool wit
   return out;
 }
 
-std::vector<std::string> sort_newest_first(std::vector<found_backup>& all) {
+backup_rivals sort_newest_first(std::vector<found_backup>& all) {
   const auto lines = lines_of(all);
   const auto rank_of = [&lines](const found_backup& one) {
     const auto& about = one.head.about;
     const auto& [name, line] = *lines.find(line_of(one));
-    return std::tuple(line.rekey, -line.successors, line.created, name, about.revision,
+    return std::tuple(-line.lines_before, line.created, name, about.revision,
                       about.history ? about.history->position : 0, one.coordinator_created,
                       about.created, one.cluster);
   };
@@ -130,11 +157,13 @@ std::vector<std::string> sort_newest_first(std::vector<found_backup>& all) {
   std::ranges::sort(all, [&ranks](const auto& a, const auto& b) {
     return ranks.at(a.cluster) > ranks.at(b.cluster);
   });
-  std::vector<std::string> rivals;
+  backup_rivals rivals;
   for (const auto& [name, line] : lines)
-    if (const auto& top = lines.at(line_of(all.front()));
-        &line != &top && line.rekey == top.rekey && line.successors == top.successors)
-      rivals.push_back(line.cluster_id);
+    if (const auto& top = lines.at(line_of(all.front())); &line != &top && !line.is_replaced) {
+      rivals.ids.push_back(line.cluster_id);
+      rivals.has_foreign_ca =
+          rivals.has_foreign_ca || !(top.has_ca_of(line) || top.is_rekey_of(line));
+    }
   return rivals;
 }
 

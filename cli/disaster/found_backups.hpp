@@ -17,7 +17,14 @@ struct found_backup {
 
 struct found_backups {
   std::vector<found_backup> clusters;
-  std::vector<error> unreadable; ///< Each has the file as its field.
+  std::vector<error> unreadable;                  ///< Each has the file as its field.
+  std::multimap<std::string, std::string> halves; ///< Coordinators' files alone, by their dates.
+};
+
+/// The clusters that the first backup's cluster is not known to have replaced.
+struct backup_rivals {
+  std::vector<std::string> ids;
+  bool has_foreign_ca = false; ///< The first one's CA does not follow that of one of them.
 };
 
 /// Returns the coordinator's file that belongs to this one, or an empty text if there is none.
@@ -27,9 +34,8 @@ std::string coordinator_file_beside(const std::string& cluster);
 /// itself cannot be read, or has more than a million entries.
 result<found_backups> find_backups(const std::filesystem::path& folder, bool with_subfolders);
 
-/// Puts the newest first: by rekey, by which era has ended which, and by revision and position in
-/// the log. Dates order only backups that these do not. Returns the ids of the clusters that only a
-/// date has put behind the first one.
-std::vector<std::string> sort_newest_first(std::vector<found_backup>& all);
+/// Puts the newest first: by proved rekeys, by which era has ended which, and by revision and
+/// position in the log. Dates order only backups that these do not.
+backup_rivals sort_newest_first(std::vector<found_backup>& all);
 
 } // namespace custos::cli

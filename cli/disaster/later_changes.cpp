@@ -100,9 +100,20 @@ deciding_records(const std::vector<audit::logged_change>& changes,
   return out;
 }
 
+bool is_removal_of_person(const audit::logged_change& change) {
+  return change.action == "custos:Administrators.delete" ||
+         (change.action == "config.erase" && change.object.starts_with("principals/"));
+}
+
 /// Returns the keys that a record has withdrawn, or none unless it names them all and leaves the
 /// generation as it was.
 std::vector<std::string> single_keys_in(const audit::logged_change& change) {
+  if (const auto* const id = change.member("key_id").from.if_string();
+      change.action == "custos:Administrators.removeKey" && id != nullptr &&
+      text::is_lower_hex(*id, 2 * sizeof(crypto::sha256_digest)))
+    return {std::string(*id)};
+  if (!change.object.starts_with("withdrawals/"))
+    return {};
   const auto& generation = change.member("generation").to;
   const auto* listed = change.member("keys").to.if_array();
   if (listed == nullptr)
@@ -141,7 +152,7 @@ result<void> repeat_withdrawal(cluster::config_state& state, const audit::logged
   next.generation = std::max(next.generation + 1, unix_time_of(change.time).value_or(0));
   out.withdrawals.push_back(next);
   CUSTOS_CHECK(put_offline(state, name, next));
-  if (change.action != "config.erase" && !change.is_unfinished_removal())
+  if (!is_removal_of_person(change))
     return {};
   out.removed_principals.push_back(name);
   if (!config->principals.contains(name))
@@ -201,6 +212,7 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     if (!subjects[i].starts_with("hosts/") || is_about_quarantine(changes[i]))
       last[subjects[i]] = i;
   const auto flags = changed_flags(changes, subjects);
+  std::set<std::string> removed_keys;
   repeated_changes out;
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const auto& change = changes[i];
@@ -208,13 +220,16 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
         flags.contains(subjects[i] + " " + change.time))
       continue; // The record of the host's flag stands for the same change.
     // Servers that join get certificates of the first generation. Only a rekey ends the old ones.
-    bool is_repeated = change.name() != coordinator_principal &&
-                       (change.is_unfinished_removal() ||
-                        change.object.starts_with(
-                            change.action == "config.erase" ? "principals/" : "withdrawals/"));
-    const auto keys = change.object.starts_with("withdrawals/") ? single_keys_in(change)
-                                                                : std::vector<std::string>();
-    if (!keys.empty()) {
+    bool is_repeated =
+        change.name() != coordinator_principal &&
+        (is_removal_of_person(change) ||
+         (change.action != "config.erase" && change.object.starts_with("withdrawals/")));
+    if (const auto keys = single_keys_in(change); !keys.empty()) {
+      const auto known = removed_keys.size();
+      for (const auto& key : keys)
+        removed_keys.insert(change.name() + " " + key);
+      if (removed_keys.size() == known)
+        continue; // The coordinator and a node have both recorded it.
       CUSTOS_CHECK(repeat_key_removal(state, change.name(), keys, out));
       is_repeated = true;
     } else if (is_repeated) {
@@ -226,6 +241,9 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     } else if (last[subjects[i]] == i) {
       CUSTOS_TRY(is_repeated, repeat_restriction(state, change, subjects[i]));
     }
+    if (is_repeated)
+      out.originals.emplace_back(change).object =
+          change.object.starts_with("hosts/") ? subjects[i] : change.object;
     if (is_repeated || change.time >= backup_created)
       (is_repeated ? out.repeated : out.lost)
           .push_back(change.time + " " + audit::sentence_of(change) +

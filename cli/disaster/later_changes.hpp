@@ -10,6 +10,7 @@ namespace custos::cli {
 struct repeated_changes {
   std::vector<std::string> repeated; ///< Sentences for people, as are those in `lost`.
   std::vector<std::string> lost;
+  std::vector<audit::logged_change> originals; ///< The changes that were repeated.
   std::vector<std::string> removed_principals;
   std::vector<std::string> removed_users;
   std::vector<withdrawal> withdrawals;

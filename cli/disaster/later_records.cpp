@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 
 namespace custos::cli {
 
@@ -20,10 +21,34 @@ bool is_about_accounts(std::string_view action) {
   return action.starts_with("user.") || action.starts_with("role.");
 }
 
+constexpr const char* repeat_action = "cluster.repeat";
+constexpr const char* repeated_member = "repeats";
+
+/// Returns the change that a restore has repeated, with the era of that restore.
+audit::logged_change original_of(audit::logged_change change) {
+  const auto* const text = change.member(repeated_member).to.if_string();
+  std::istringstream about(text == nullptr ? std::string() : std::string(*text));
+  about >> change.action >> change.time >> std::ws;
+  std::getline(about, change.who);
+  std::erase_if(change.details.members,
+                [](const auto& one) { return one.member == repeated_member; });
+  return change;
+}
+
+/// Returns whether this call of a coordinator takes access away. Only the nodes' records have all
+/// that is needed to repeat a quarantine or a revocation.
+bool is_restricting_call(const audit::logged_change& change) {
+  return change.action == "custos:Administrators.delete" ||
+         change.action == "custos:Administrators.removeKey" ||
+         change.action == "custos:Hosts.quarantine" || change.action == "custos:Keys.revoke";
+}
+
 bool may_be_missing(const audit::logged_change& change, const backup::description& from) {
   const bool is_later = change.time > from.created;
-  if (change.is_unfinished_removal())
+  if (is_restricting_call(change))
     return change.time >= from.created;
+  if (change.action == repeat_action)
+    return is_later || !from.history || change.details.era > from.history->era.number;
   if (!change.is_configuration())
     return change.time >= from.created &&
            (change.action == "cluster.rekey" || change.action == "cluster.remove" ||
@@ -34,9 +59,11 @@ bool may_be_missing(const audit::logged_change& change, const backup::descriptio
           (change.object.starts_with("hosts/") || change.object.starts_with("quarantines/")));
 }
 
-/// Returns the number of records in the file. A collector may have put text before each.
+/// Returns the number of records in the file. A collector may have put text before each. It sets
+/// `has_nodes` if one of them is of a kind that only nodes write.
 std::size_t collect_later_changes(const std::filesystem::path& file,
-                                  const backup::description& after, ordered_changes& out) {
+                                  const backup::description& after, ordered_changes& out,
+                                  bool& has_nodes) {
   std::ifstream in(file, std::ios::binary);
   std::size_t records = 0;
   for (std::string line; std::getline(in, line);) {
@@ -46,6 +73,8 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
       continue;
     ++records;
     const auto& action = logged->record.action;
+    has_nodes = has_nodes || action.starts_with("config.") || action.starts_with("cluster.") ||
+                action.starts_with("attest.") || action.starts_with("key.");
     const bool is_of_coordinator = is_about_accounts(action) || action.starts_with("custos:");
     const auto change = audit::change_of(is_of_coordinator ? "" : "node", *logged);
     if ((logged->record.outcome == "ok" || logged->record.outcome == audit::unknown_outcome) &&
@@ -53,7 +82,7 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
       out.try_emplace({change.details.era, change.details.revision, change.time,
                        change.member("quarantined").to == true,
                        change.action + change.object + logged->record.detail},
-                      change);
+                      action == repeat_action ? original_of(change) : change);
   }
   if (std::error_code unreadable; records == 0 && std::filesystem::file_size(file, unreadable) != 0)
     warn("no audit record could be read from " + file.string() +
@@ -67,27 +96,52 @@ result<std::vector<audit::logged_change>> read_later_changes(const std::vector<s
                                                              const backup::description& after) {
   const std::set<std::filesystem::path> compressed{".gz", ".xz", ".zst", ".bz2", ".zip"};
   ordered_changes found;
+  bool has_nodes = false;
   for (const auto& place : places) {
     std::error_code failed;
     std::size_t records = 0;
     if (!std::filesystem::is_directory(place, failed))
-      records = collect_later_changes(place, after, found);
+      records = collect_later_changes(place, after, found, has_nodes);
     else
       for (std::filesystem::recursive_directory_iterator at(place, failed), end;
            !failed && at != end; at.increment(failed)) {
         if (compressed.contains(at->path().extension()))
           return field_error(errc::malformed, at->path(), "it is compressed. Unpack it first");
         if (at->is_regular_file(failed))
-          records += collect_later_changes(at->path(), after, found);
+          records += collect_later_changes(at->path(), after, found, has_nodes);
       }
     if (failed || records == 0)
       return field_error(errc::not_found, place,
                          (failed ? failed.message() : "it has no audit record") +
                              ". Name a log, a folder of copies, or an export in JSON lines");
   }
+  if (!places.empty() && !has_nodes)
+    warn("--audit has no change that a node has recorded, so quarantines and revocations cannot be "
+         "repeated. Add the nodes' logs, or the output of `custos audit export --site`.");
+  std::set<std::string> tasks_at_nodes;
+  for (const auto& [position, change] : found)
+    if (change.is_configuration() && !change.details.task.empty())
+      tasks_at_nodes.insert(change.details.task);
   std::vector<audit::logged_change> out;
   for (auto& [position, change] : found)
-    out.push_back(std::move(change));
+    if (!is_restricting_call(change) || change.is_unconfirmed ||
+        !tasks_at_nodes.contains(change.details.task))
+      out.push_back(std::move(change));
+  return out;
+}
+
+std::vector<cluster::start_record>
+records_of_repetitions(const std::vector<audit::logged_change>& changes, std::int64_t era) {
+  std::vector<cluster::start_record> out;
+  for (const auto& one : changes) {
+    audit::config_change details;
+    details.era = era;
+    details.created = one.details.created;
+    details.members.push_back({repeated_member, nullptr,
+                               boost::json::string(one.action + " " + one.time + " " + one.who)});
+    std::ranges::copy(one.details.members, std::back_inserter(details.members));
+    out.push_back({repeat_action, one.object, audit::record_details{"", details}.text()});
+  }
   return out;
 }
 

@@ -3,6 +3,7 @@
 
 #include "actors/audit/changes/logged_change.hpp"
 #include "cluster/backup/file.hpp"
+#include "cluster/store/start_note.hpp"
 
 namespace custos::cli {
 
@@ -10,5 +11,10 @@ namespace custos::cli {
 /// a folder of such files. Warns of each file without a record, and fails for a place without any.
 result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
                                                              const backup::description& after);
+
+/// Returns the records that a restore into this era writes for the changes that it has repeated.
+/// From them, read_later_changes() finds these changes for another restore.
+std::vector<cluster::start_record>
+records_of_repetitions(const std::vector<audit::logged_change>& changes, std::int64_t era);
 
 } // namespace custos::cli

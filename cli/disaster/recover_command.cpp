@@ -200,10 +200,16 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
     CUSTOS_CHECK(let_node_go_on_alone(a.passphrase_file));
   CUSTOS_CHECK(let_coordinator_go_on_alone());
   CUSTOS_CHECK(withdraw_lost_servers(s, a.passphrase_file));
+  warn_of_lost_disks();
   return finish_comeback(s, a.passphrase_file, {});
 }
 
 } // namespace
+
+void warn_of_lost_disks() {
+  warn("The disks of the lost servers have the site's keys. Unless they are destroyed, run "
+       "`custos cluster rekey`.");
+}
 
 result<void> finish_comeback(session& s, const std::string& passphrase_file, bj::object shown) {
   CUSTOS_CHECK(keep_trying(
@@ -221,8 +227,6 @@ result<void> finish_comeback(session& s, const std::string& passphrase_file, bj:
     CUSTOS_TRY(const auto tokens, invite_servers(local, first_node_url(url->host)));
     shown.insert(tokens.begin(), tokens.end());
     shown["console"] = coordinator_url_at(url->host);
-    warn("The disks of the lost servers have the site's keys. Unless they are destroyed, run "
-         "`custos cluster rekey`.");
     print_invitations(s, status.cluster_name, shown);
     return {};
   });

@@ -6,6 +6,7 @@
 #include "cli/cluster/node_key_options.hpp"
 #include "cli/confirm.hpp"
 #include "cli/disaster/disaster_commands.hpp"
+#include "cli/disaster/later_records.hpp"
 #include "cli/disaster/restore_plan.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
@@ -83,15 +84,17 @@ result<std::string> restore_local_node(session& s, const site_restore_arguments&
   std::vector<std::string> answering;
   if (!a.is_trial) {
     add_eras_seen_here(plan.cluster.keys, earlier);
-    CUSTOS_TRY(answering, answering_servers(plan.cluster.keys, plan.inventory.old_urls, earlier));
+    CUSTOS_TRY(answering, answering_servers(plan.cluster.keys, plan.earlier_urls, earlier));
   }
   CUSTOS_TRY(const bool ends_earlier, agree_on_restore(s, a, plan, answering));
   CUSTOS_CHECK(files::replace_file(restored_from_file, as_bytes(description_of(plan)), 0644));
   s.say("Restoring " + plan.about.name + " as of " + plan.about.created + "...");
   CUSTOS_TRY(const auto node_key, prepare_node_key(a.server));
-  CUSTOS_TRY(const auto keys, backup::restore_cluster({node_data_folder, plan.node, node_key,
-                                                       era_following(earlier, ends_earlier)},
-                                                      plan.cluster));
+  const auto era = era_following(earlier, ends_earlier);
+  CUSTOS_TRY(const auto keys,
+             backup::restore_cluster({node_data_folder, plan.node, node_key, era,
+                                      records_of_repetitions(plan.later.originals, era.number)},
+                                     plan.cluster));
   warn_of_key_file(s, node_key.choice);
   return ends_earlier && !answering.empty() ? proof_of_local_era(keys.cluster_id) : "";
 }
@@ -99,7 +102,7 @@ result<std::string> restore_local_node(session& s, const site_restore_arguments&
 result<void> stop_earlier_servers(const restore_plan& plan, const std::string& proof) {
   eras_by_id eras;
   CUSTOS_TRY(const auto running,
-             answering_servers(plan.cluster.keys, plan.inventory.old_urls, eras, proof));
+             answering_servers(plan.cluster.keys, plan.earlier_urls, eras, proof));
   if (!running.empty())
     warn("The servers at " + text::joined(running) +
          " have not stopped. They have an earlier "
@@ -132,7 +135,7 @@ result<void> restore_local_coordinator(const server_arguments& server, const res
   auto entries = plan.inventory.entries;
   // A trial or a rival must not add to the backups of the site that goes on.
   if (!has_local_era_ended(plan.about.cluster_id)) {
-    CUSTOS_TRY(const auto url, remove_backup_destination(entries));
+    CUSTOS_TRY(const auto url, leave_backups_to_site(entries));
     if (!url.empty())
       warn("This copy writes no backups to " + text::printable(url) +
            ". If it replaces the site, run `custos backup destination set`.");
@@ -203,6 +206,8 @@ result<void> restore_site(session& s, const site_restore_arguments& a) {
   auto options = s.options();
   options.cluster = plan.inventory.cluster;
   session named(options);
+  if (has_local_era_ended(plan.about.cluster_id))
+    warn_of_lost_disks();
   return finish_comeback(named, "",
                          {{"backup_created", plan.about.created},
                           {"old_names", boost::json::value_from(plan.inventory.old_names)},

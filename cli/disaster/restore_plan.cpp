@@ -4,12 +4,15 @@
 #include "cli/commands.hpp"
 #include "cli/disaster/later_records.hpp"
 #include "cli/disaster/restored_keys.hpp"
+#include "cli/setup/context.hpp"
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
+
+#include <sstream>
 
 namespace custos::cli {
 
@@ -33,6 +36,10 @@ result<void> open_site_backup(const site_restore_arguments& a, restore_plan& out
   out.about = chosen.about;
   out.cluster = std::move(chosen.cluster);
   out.earlier_eras = std::move(chosen.eras);
+  for (const auto& entries : chosen.other_inventories) {
+    CUSTOS_TRY(const auto urls, node_urls_in(entries));
+    std::ranges::copy(urls, std::back_inserter(out.earlier_urls));
+  }
   return {};
 }
 
@@ -101,6 +108,14 @@ result<restore_plan> plan_restore(const site_restore_arguments& a) {
                                             {out.node.name, first_node_url(address),
                                              out.cluster.keys.ca_certificate.pem()},
                                             out.later, now));
+  global_options login;
+  apply_stored_context(login);
+  std::set<std::string> urls(out.earlier_urls.begin(), out.earlier_urls.end());
+  urls.insert(out.inventory.old_urls.begin(), out.inventory.old_urls.end());
+  std::istringstream known(login.nodes);
+  for (std::string url; std::getline(known, url, ',');)
+    urls.insert(url);
+  out.earlier_urls.assign(urls.begin(), urls.end());
   auto& old = out.inventory.old_names;
   std::set<std::string> names(old.begin(), old.end());
   names.insert(a.old_names.begin(), a.old_names.end());

@@ -29,6 +29,7 @@ struct restore_plan {
   backup::cluster_content cluster;
   backup::coordinator_content coordinator;
   eras_by_id earlier_eras;
+  std::vector<std::string> earlier_urls; ///< The servers of those eras may answer there.
   repeated_changes later;
   restored_inventory inventory;
   cluster::node_request node;

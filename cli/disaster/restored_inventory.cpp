@@ -80,7 +80,18 @@ store_with(const std::vector<rocksdb::kv_entry>& entries) {
 
 } // namespace
 
-result<std::string> remove_backup_destination(std::vector<rocksdb::kv_entry>& entries) {
+result<std::vector<std::string>> node_urls_in(const std::vector<rocksdb::kv_entry>& entries) {
+  CUSTOS_TRY(const auto store, store_with(entries));
+  CUSTOS_TRY(const auto known, coordinator::inventory::open(store));
+  std::vector<std::string> out;
+  for (const auto& cluster : known->clusters())
+    if (cluster.type == coordinator::cluster_type::trust_authority)
+      for (const auto& node : known->members(cluster.id))
+        out.push_back(node.url);
+  return out;
+}
+
+result<std::string> leave_backups_to_site(std::vector<rocksdb::kv_entry>& entries) {
   CUSTOS_TRY(const auto store, store_with(entries));
   CUSTOS_TRY(const auto known, coordinator::inventory::open(store));
   auto url = known->recovery().destination;
@@ -88,6 +99,7 @@ result<std::string> remove_backup_destination(std::vector<rocksdb::kv_entry>& en
     setting.destination.clear();
     setting.sealed_destination.clear();
     setting.last_copy = 0;
+    setting.secret_on.clear();
   }));
   CUSTOS_TRY(entries, store->scan(""));
   return url;

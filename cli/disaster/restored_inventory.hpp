@@ -25,7 +25,11 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
                                            const restored_node& node, const repeated_changes& later,
                                            std::int64_t now);
 
-/// Removes the destination of backups from a coordinator's entries, and returns its URL if any.
-result<std::string> remove_backup_destination(std::vector<rocksdb::kv_entry>& entries);
+/// Adapts a coordinator's entries to a copy beside which the site goes on: it has no destination
+/// for backups, and no lost server. Returns the URL of the destination, if there was one.
+result<std::string> leave_backups_to_site(std::vector<rocksdb::kv_entry>& entries);
+
+/// Returns the URLs of all nodes in a coordinator's entries.
+result<std::vector<std::string>> node_urls_in(const std::vector<rocksdb::kv_entry>& entries);
 
 } // namespace custos::cli

@@ -37,27 +37,6 @@ bool has_successor(const protocol::coordinator_list& group) {
   return group.coordinators.size() > (group.log == "etcd" ? 1U : 2U);
 }
 
-/// Returns a warning for each thing that root on the server has made and that still gives access.
-std::vector<std::string> left_by_root(session& s, const std::string& server) {
-  const auto root = std::string(protocol::root_login_prefix) + server;
-  auto out = outliving_access(s, root);
-  const auto people = s.ask("GET", std::string("/api/custos/v1/administrators"));
-  if (!people || !people->is_array()) {
-    out.push_back("check `custos admin list --keys` for keys that " + root + " has made");
-    return out;
-  }
-  for (const auto& person : people->get_array())
-    for (const auto& key : json::array_of(json::object_in(person), "keys"))
-      if (json::text_of(json::object_in(key), "by") == root)
-        out.push_back(coordinator::outliving_key_warning(
-            {.name = "",
-             .owner = json::text_of(json::object_in(person), "name"),
-             .key_id = json::text_of(json::object_in(key), "id"),
-             .by = root,
-             .since = unix_time_of(json::text_of(json::object_in(key), "since")).value_or(0)}));
-  return out;
-}
-
 result<bj::value> remove_server(session& s, const std::string& name) {
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(const auto group, read_coordinators(s));
@@ -93,7 +72,8 @@ result<bj::value> remove_server(session& s, const std::string& name) {
   CUSTOS_CHECK(await_inventory_without(s, name));
   if (has_coordinator)
     CUSTOS_CHECK(s.ask_and_warn("DELETE", coordinators_route + "/" + segment(name)));
-  for (const auto& warning : left_by_root(s, name))
+  for (const auto& warning :
+       outliving_access_and_keys(s, std::string(protocol::root_login_prefix) + name))
     s.warn(warning);
   warn("The disk of " + name +
        " still has the site's keys. Erase it, or if it may be in other hands, run `custos cluster "

@@ -1,5 +1,6 @@
 #include "cluster/backup/header.hpp"
 
+#include "adapters/crypto/succession.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
@@ -51,6 +52,8 @@ bj::object json_of(const description& d) {
     out["history"] = bj::object{{"era", d.history->era.number},
                                 {"ended", bj::value_from(d.history->era.ended)},
                                 {"position", d.history->position}};
+  if (d.history && !d.history->links.empty())
+    out["history"].get_object()["links"] = crypto::pem_of_all(d.history->links);
   return out;
 }
 
@@ -149,6 +152,10 @@ result<place_in_history> read_history(json::object o) {
   }
   CUSTOS_TRY(const auto position, o.integer("position", 0, number_max));
   out.position = static_cast<std::uint64_t>(position);
+  CUSTOS_TRY(const auto links, o.optional_string("links", header_bytes_max));
+  if (links) {
+    CUSTOS_TRY(out.links, crypto::certificates_from_pem(as_bytes(*links)));
+  }
   CUSTOS_CHECK(o.finish());
   return out;
 }

@@ -38,6 +38,7 @@ std::string_view to_string(content_kind kind);
 struct place_in_history {
   protocol::era_facts era;
   std::uint64_t position = 0; ///< The last entry of the era's log that the backup has.
+  std::vector<crypto::certificate> links = {}; ///< They prove which CAs the signer follows.
 };
 
 /// What is in a backup and where it comes from.

@@ -63,7 +63,8 @@ result<cluster::cluster_keys> restore_cluster(const restore_options& options,
       CUSTOS_CHECK(restore_register(options.data_dir, content.key_register));
     CUSTOS_CHECK(cluster::begin_era(options.data_dir, keys, options.era));
     return cluster::leave_start_note(options.data_dir, keys.cluster_id, "cluster.restore",
-                                     "from a backup of cluster " + content.keys.cluster_id);
+                                     "from a backup of cluster " + content.keys.cluster_id,
+                                     options.records);
   };
   CUSTOS_CHECK(cluster::create_node_store(options.data_dir, node, options.node_key));
   return keys;

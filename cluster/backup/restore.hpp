@@ -3,6 +3,7 @@
 
 #include "cluster/backup/content.hpp"
 #include "cluster/secrets/node_key.hpp"
+#include "cluster/store/start_note.hpp"
 
 #include <filesystem>
 
@@ -10,9 +11,10 @@ namespace custos::backup {
 
 struct restore_options {
   std::filesystem::path data_dir;
-  cluster::node_request node;              ///< the first node of the new cluster
-  cluster::node_key_request node_key = {}; ///< how the node keeps its secrets
-  protocol::era_facts era = {1};           ///< The era that begins.
+  cluster::node_request node;                      ///< the first node of the new cluster
+  cluster::node_key_request node_key = {};         ///< how the node keeps its secrets
+  protocol::era_facts era = {1};                   ///< The era that begins.
+  std::vector<cluster::start_record> records = {}; ///< What the caller has changed in the content.
 };
 
 /// Makes the first node of a new cluster out of the content of an old one: everything is the same

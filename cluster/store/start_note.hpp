@@ -6,16 +6,25 @@
 
 #include <filesystem>
 #include <functional>
+#include <vector>
 
 namespace custos::cluster {
 
-/// Stores the note. It counts only if the node then belongs to this cluster.
-result<void> leave_start_note(const std::filesystem::path& data_dir, const std::string& cluster_id,
-                              const std::string& action, const std::string& detail);
+struct start_record {
+  std::string action;
+  std::string object; ///< If this is empty, the record is about the node.
+  std::string detail;
+};
 
-/// Passes the action and the detail of a note for this cluster to `record`, and deletes the note
-/// unless that fails. It succeeds if there is none.
+/// Stores the note, whose record `further` ones follow. It counts only if the node then belongs to
+/// this cluster.
+result<void> leave_start_note(const std::filesystem::path& data_dir, const std::string& cluster_id,
+                              const std::string& action, const std::string& detail,
+                              const std::vector<start_record>& further = {});
+
+/// Passes the records of a note for this cluster to `write`, and deletes the note unless that
+/// fails. It succeeds if there is none.
 result<void> take_start_note(const std::filesystem::path& data_dir, const std::string& cluster_id,
-                             const std::function<result<void>(std::string, std::string)>& record);
+                             const std::function<result<void>(std::vector<start_record>)>& write);
 
 } // namespace custos::cluster

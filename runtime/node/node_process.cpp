@@ -81,9 +81,11 @@ result<void> node_process::open_state() {
                            }));
   CUSTOS_CHECK(cluster::take_start_note(
       options.data_dir, store->keys()->cluster_id,
-      [&](std::string action, std::string detail) -> result<void> {
-        log.append({"root", "", std::move(action), first_identity.name, "ok", std::move(detail)},
-                   now());
+      [&](const std::vector<cluster::start_record>& records) -> result<void> {
+        for (const auto& one : records)
+          log.append({"root", "", one.action, one.object.empty() ? first_identity.name : one.object,
+                      "ok", one.detail},
+                     now());
         CUSTOS_CHECK(log.append_checkpoint(now()));
         return log.sync();
       }));

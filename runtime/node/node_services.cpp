@@ -112,7 +112,7 @@ async<std::string> node_process::make_backup(crypto::key recipient, gateway::bac
     to.emplace_back(parts.also_for);
   std::optional<backup::place_in_history> history;
   if (parts.key_list && state.version() >= protocol::cluster_version_key_lists)
-    history = {era->view().facts, state.applied_index()};
+    history = {era->view().facts, state.applied_index(), passed_on.ca_links};
   auto file =
       backup::back_up_cluster(passed_on, *store->seals(), state, to, now(), entries, history);
   if (file)

@@ -29,10 +29,6 @@ struct logged_change {
   bool is_unconfirmed = false;  ///< It was interrupted, so it may not have been made.
 
   [[nodiscard]] bool is_configuration() const { return action.starts_with("config."); }
-  /// Returns whether this is a removal of a person that the nodes may have missed.
-  [[nodiscard]] bool is_unfinished_removal() const {
-    return is_unconfirmed && action == "custos:Administrators.delete";
-  }
   /// Returns the action without its service's namespace: "Hosts.approve".
   [[nodiscard]] std::string short_action() const { return action.substr(action.find(':') + 1); }
   /// Returns the object without the cluster or kind that precedes it: "web-1" for "prod/web-1".

@@ -151,6 +151,7 @@ constexpr action_phrase action_phrases[] = {
     {"coordinator.backup", "backed up", "back up", "the coordinator"},
     {"cluster.backup", "backed up", "back up", "the cluster"},
     {"cluster.restore", "restored", "restore", "the cluster from a backup on {}"},
+    {"cluster.repeat", "repeated", "repeat", "a change of {} in a restore"},
     {"cluster.continue_alone", "let", "let", "node {} go on alone"},
     {"coordinator.daily_backup", "made", "make", "the daily backup"},
     {"coordinator.backup_night", "reported", "report", "the outcome of the daily backup"},

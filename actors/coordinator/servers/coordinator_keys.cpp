@@ -158,6 +158,11 @@ async<reply> withdraw_lost_servers(const rooms& in, call& c) {
     lost.erase(one.name);
   c.note_change("servers", boost::json::value_from(lost), boost::json::array());
   CUSTOS_CO_TRY(auto warnings, co_await withdraw_keys_on(in, c, lost));
+  for (const auto& cluster : in.authorities.ids())
+    for (const auto& key : current_keys(in, cluster))
+      if (key.by != key.owner && key.by.starts_with(protocol::root_login_prefix) &&
+          lost.contains(key.by.substr(protocol::root_login_prefix.size())))
+        warnings.push_back(outliving_key_warning(key));
   if (is_open)
     warnings.emplace_back("keys of lost servers may still work, because the list of accepted keys "
                           "is open. Run `custos admin close-list`");

@@ -38,7 +38,8 @@ class NodeRoutes(SmallSite):
 
     def check_configuration(self):
         group = {"kind": "host-groups", "name": "web"}
-        self.check("PUT /config/v1/{kind}/{name}", group, {"hosts": ["a"]}, "created host group web: hosts: a")
+        self.check("PUT /config/v1/{kind}/{name}", group, {"hosts": ["a"]},
+                   "created host group web: hosts: a")
         self.check("POST /config/v1/batches", {}, {"writes": [{**group, "object": {"hosts": ["b"]}}]},
                    "changed host group web: hosts: a -> b")
         self.check("DELETE /config/v1/{kind}/{name}", group, None, "deleted host group web")
@@ -91,7 +92,8 @@ class NodeRoutes(SmallSite):
         self.check_cluster()
         self.assertEqual(self.called | SIMULATED, {
             f"{method.upper()} {path}" for path, methods in paths.items() for method, about in methods.items()
-            if method != "get" and about["x-custos-access"] == "administrator" and not path.endswith(UNCHANGING)})
+            if method != "get" and about["x-custos-access"] == "administrator"
+            and not path.endswith(UNCHANGING)})
 
 
 if __name__ == "__main__":

@@ -56,8 +56,8 @@ class Keys(KeySite):
     def test_the_list_has_each_key_with_its_maker_and_last_use(self):
         ann = self.add_person("ann")
         cleo = self.log_in(self.run_as(ann, "admin", "token", "cleo").stdout, "laptop")
-        self.assertNotEqual(self.run_as(None, "admin", "add", "ann", "--out-dir", self.folder / "x").returncode,
-                            0)
+        again = self.run_as(None, "admin", "add", "ann", "--out-dir", self.folder / "x")
+        self.assertNotEqual(again.returncode, 0)
         bob = self.add_person("bob")
         self.assertEqual([(key["id"], key["by"], "last_used" in key)
                           for name in ("ann", "bob", "cleo") for key in self.keys_of(name).values()],
@@ -120,9 +120,13 @@ class Keys(KeySite):
     def test_the_removal_of_a_user_names_what_outlives_them(self):
         s, secret = self.stack, self.secret_file()
         s.custos("user", "add", "eve", "--roles", "administrator", "--password-file", secret)
-        s.custos("--user", "eve", "--user-password-file", secret, "user", "add", "bob", "--roles", "Auditor",
-                 "--password-file", secret, environment={"CUSTOS_CERT": "", "CUSTOS_KEY": ""})
-        self.assertIn("eve chose the password of bob", self.run_as(None, "user", "remove", "eve").stderr)
+        for words in (("user", "add", "bob", "--roles", "Auditor", "--password-file", secret),
+                      ("admin", "add", "spare", "--out-dir", self.folder / "spare")):
+            s.custos("--user", "eve", "--user-password-file", secret, *words,
+                     environment={"CUSTOS_CERT": "", "CUSTOS_KEY": ""})
+        warnings = self.run_as(None, "user", "remove", "eve").stderr
+        for text in ("may have had too", "eve chose the password of bob", "admin remove spare --key-id"):
+            self.assertIn(text, warnings)
 
     def test_a_certificate_names_the_role_that_stays_at_the_coordinator(self):
         self.add_person("ann")
@@ -157,7 +161,8 @@ class Keys(KeySite):
 
     def test_only_the_cluster_writes_the_list(self):
         entry = {"owner": "admin", "key_id": "0" * 64}
-        for line, body in (("PUT /config/v1/accepted-keys/a", entry), ("DELETE /config/v1/key-policy/policy", None),
+        for line, body in (("PUT /config/v1/accepted-keys/a", entry),
+                           ("DELETE /config/v1/key-policy/policy", None),
                            ("POST /config/v1/batches", {"writes": [
                                {"kind": "settings", "name": "settings", "object": {}},
                                {"kind": "accepted-keys", "name": "a", "object": entry}]}),
@@ -165,7 +170,8 @@ class Keys(KeySite):
             self.assertEqual(self.call(self.node, line, body)[0], 403, line)
         self.call(self.node, "POST /cluster/v1/key-list/uses", {"uses": [{**entry, "used": 1}]})
         self.assertEqual(len(self.keys_of("admin")), 1)
-        wait_for("it has a record", lambda: "cluster.report_key" in self.stack.custos("audit", "changes", "--all"))
+        wait_for("it has a record",
+                 lambda: "cluster.report_key" in self.stack.custos("audit", "changes", "--all"))
 
     def test_unused_logins_lapse(self):
         s, idle, busy = self.stack, self.add_person("ann"), self.add_person("bob")
@@ -202,13 +208,15 @@ class SecondFactor(KeySite):
         s.custos("admin", "list")
         guarded = (("backup", "create", "--out", self.folder / "b", "--passphrase-file", self.secret_file()),
                    ("admin", "token", "ann"), ("cluster", "token", "--node", url),
-                   ("cluster", "certificate", "--name", "admin", "--node", url, "--out-dir", self.folder / "c"),
+                   ("cluster", "certificate", "--name", "admin", "--node", url,
+                    "--out-dir", self.folder / "c"),
                    ("user", "add", "bob", "--roles", "Auditor", "--password-file", self.secret_file()),
                    ("password", "--password-file", self.secret_file()),
                    ("admin", "policy", "--second-factor", "off"))
         for words in guarded:
             self.assertIn("custos admin unlock", self.run_as(None, *words).stderr, words)
-        for line, body in (("PUT /cluster/v1/key-list", {"requires_code": False}), ("POST /cluster/v1/rekey", {}),
+        for line, body in (("PUT /cluster/v1/key-list", {"requires_code": False}),
+                           ("POST /cluster/v1/rekey", {}),
                            ("PUT /config/v1/principals/eve", {"role": "administrator"})):
             self.assertEqual(self.call(self.node, line, body)[0], 403, line)
         stored = self.folder / "settings/custos/backup-passphrase"
@@ -241,7 +249,8 @@ class SecondFactor(KeySite):
         [file] = (self.folder / "backup").glob("*-coordinator.custos-backup")
         s.custos("backup", "restore", file, "--passphrase-file", self.secret_file(), "--data-dir", data)
         s.start_coordinator()
-        self.assertIn("unlocked_until", json.dumps(s.custos_json("admin", "unlock", code_of(secret, step + 1))))
+        self.assertIn("unlocked_until",
+                      json.dumps(s.custos_json("admin", "unlock", code_of(secret, step + 1))))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A site only goes forward: servers from before a restore or a recovery stop when they return, and the newest
-backup is found without a clock (docs/decisions/0066). Run by ctest; --binaries is the folder of the programs."""
+backup is found without a clock (docs/decisions/0066). Run by ctest; --binaries is the folder of
+the programs."""
 
 import json
 import re
@@ -35,7 +36,8 @@ class Eras(BoundSiteTest):
 
     def show(self, source, target):
         """Passes the proof of one server's era to another, as a host or a login does."""
-        proof = re.search(r"(?im)^custos-era: (\S+)", self.run_on(LAPTOP, HEALTH.format(node_url(source))).stdout)
+        proof = re.search(r"(?im)^custos-era: (\S+)",
+                          self.run_on(LAPTOP, HEALTH.format(node_url(source))).stdout)
         self.run_on(LAPTOP, f"{HEALTH.format(node_url(target))} --header 'Custos-Era: {proof[1]}'")
 
     def test_lost_servers_that_return_take_nobody_back(self):
@@ -68,7 +70,8 @@ class Eras(BoundSiteTest):
         moved = self.site.custos("server set-aside --yes", "n1")["moved"]
         self.run_on("n1", f"test -d {moved['/var/lib/custos-node']}/audit")
         self.assertTrue(self.site.custos(f"join {token}", "n1")["has_coordinator"])
-        self.wait_success(LAPTOP, f"custos --json cluster status --node {node_url('n1')} | grep '\"era\": *1'")
+        self.wait_success(LAPTOP,
+                          f"custos --json cluster status --node {node_url('n1')} | grep '\"era\": *1'")
 
     def test_a_host_stops_a_server_of_an_earlier_era(self):
         self.set_up_new_site()
@@ -77,8 +80,8 @@ class Eras(BoundSiteTest):
         self.run_on("n1", f"custos server set-aside --yes; {RESTORE}")
         self.assertEqual(self.wait_success(HOST, f"custos-host attest >&2; {GET_KEY}"), self.key)
         self.site.systemctl("stop", ["n1", HOST])
-        self.run_on("n1", "mv /var/lib/custos-node restored; mv /var/lib/custos-node.aside-* /var/lib/custos-node; "
-                          "systemctl start custos-node")
+        self.run_on("n1", "mv /var/lib/custos-node restored; "
+                          "mv /var/lib/custos-node.aside-* /var/lib/custos-node; systemctl start custos-node")
         self.assertTrue(self.serves("n1"))
         self.run_on(HOST, "systemctl start custos-host")
         self.assert_fails(HOST, "custos-host attest", ENDED)
@@ -104,7 +107,8 @@ class Eras(BoundSiteTest):
         [rival] = (one for one in self.site.custos("status")["findings"] if one["code"] == "rival-era")
         self.run_on(LAPTOP, rival["remedy"])
         # The rival has the higher number and the latest date, but the site has ended it.
-        self.wait_result("n1", f"custos backup daily --out backups >&2; {REHEARSE}", lambda done: not done.returncode)
+        self.wait_result("n1", f"custos backup daily --out backups >&2; {REHEARSE}",
+                         lambda done: not done.returncode)
         self.run_on(SPARE, "custos backup daily --out later")
         self.copy(SPARE, "later", "n1", "backups/later")
         self.assertIn("backup: backups/daily-", self.run_on("n1", REHEARSE).stdout)
@@ -130,6 +134,29 @@ class Eras(BoundSiteTest):
         self.assertTrue(all(map(self.serves, SERVERS)))
         self.assertEqual(self.wait_success(HOST, f"custos-host attest >&2; {GET_KEY}"), self.key)
 
+        self.wait_success("n1", "custos backup daily --out backups")
+        self.run_on("n1", REHEARSE)
+        self.run_on(SPARE, "custos cluster rekey --yes; custos cluster rekey --yes")
+        self.wait_success(SPARE, "custos backup daily --out stolen")
+        self.copy(SPARE, "stolen", "n1", "backups/stolen")
+        self.assert_fails("n1", REHEARSE, "ONE MAY BE A THIEF'S")
+
+    def test_a_restore_asks_the_servers_of_the_backups_beside_its_own(self):
+        self.set_up_new_site()
+        self.back_up()
+        self.bring_backups()
+        self.site.renew(*SERVERS)
+        self.run_on(SPARE, f"{RESTORE}; cp -a backups all; custos backup daily --out later; cp later/* all")
+        for path in ("all", "secret", "backups"):
+            self.copy(SPARE, path, "n3")
+        older = "custos restore all/$(cd backups; ls *-cluster.*) --passphrase-file secret"
+        self.assertIn(f"still answers at {node_url(SPARE)}", self.run_on("n3", older).stderr)
+        self.show("n3", SPARE)
+        self.assertTrue(self.serves(SPARE))
+
+        self.run_on(SPARE, "rm later/*-cluster.*; mv later backups")
+        self.assert_fails(SPARE, REHEARSE, "the cluster's file is not beside it")
+
     def test_the_newest_backup_is_chosen_without_a_clock(self):
         self.set_up_new_site()
         self.site.set_year(1)
@@ -141,7 +168,8 @@ class Eras(BoundSiteTest):
 custos backup daily --out backups/a/b; custos host quarantine {HOST} off; custos backup daily --out backups/c
 rm backups/c/*-coordinator.*; echo junk > backups/junk.custos-backup; custos server set-aside --yes""")
         printed = self.run_on("n1", RESTORE).stderr
-        for pattern in ("the newest that is complete is backups/a/b/", "passed over the newer backup backups/c/",
+        for pattern in ("the newest that is complete is backups/a/b/",
+                        "passed over the newer backup backups/c/",
                         "junk.custos-backup is skipped", "passed over backups/daily.*earlier in the site's"):
             self.assertRegex(printed, pattern)
         self.wait_result(HOST, "custos-host attest", lambda done: "is quarantined" in done.stdout)
@@ -159,7 +187,8 @@ rm backups/c/*-coordinator.*; echo junk > backups/junk.custos-backup; custos ser
         self.back_up()
         self.run_on("n1", f"custos host quarantine {HOST} on")
         self.site.systemctl("stop", ["n2", "n3"])
-        self.wait_result("n1", HEALTH.format(f"{node_url('n1')}:8443"), lambda done: " 200 " not in done.stdout)
+        self.wait_result("n1", HEALTH.format(f"{node_url('n1')}:8443"),
+                         lambda done: " 200 " not in done.stdout)
         self.assertIn("no coordinator answered",
                       self.run_on("n1", "custos --timeout-seconds 3 backup daily --out backups").stderr)
         self.run_on("n1", f"custos server set-aside --yes; {RESTORE}")

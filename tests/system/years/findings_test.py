@@ -96,7 +96,7 @@ class Findings(BoundSiteTest):
 
         self.run_on(LAPTOP, "custos backup restore-object later/*-cluster.* provider/disk "
                             "--passphrase-file secret; custos backup create")
-        self.run_on("n1", "custos backup enable --replace; custos backup daily")  # The lost n1 had the secret.
+        self.run_on("n1", "custos backup enable --replace; custos backup daily")  # The lost n1 had it.
         self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
         self.wait_check(0)
         self.assertEqual(self.site.custos(f"provider why disk {HOST}")["opens_its_keys"], "yes")

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Each change is in a backup elsewhere within a minute, and the site comes back from there alone. Run by ctest;
---binaries is the folder of the programs."""
+"""Each change is in a backup elsewhere within a minute, and the site comes back from there alone. Run by
+ctest; --binaries is the folder of the programs."""
 
 import json
 import re
@@ -23,13 +23,15 @@ class Offsite(BoundSiteTest):
             (self.site.machines[name].home / file).chmod(0o600)
 
     def start_watching(self):
-        """Runs the command of custos-backup-watch.service, which the test's service manager does not start."""
+        """Runs the command of custos-backup-watch.service, which the service manager does not start."""
         unit = (TREE / "packaging/systemd/custos-backup-watch.service").read_text()
+        command = re.search("(?m)^ExecStart=(.*)", unit)[1]
         for name in SERVERS:
-            self.run_on(name, f"setsid {re.search('(?m)^ExecStart=(.*)', unit)[1]} > /var/log/custos-watch.log 2>&1 &")
+            self.run_on(name, f"setsid {command} > /var/log/custos-watch.log 2>&1 &")
 
     def codes(self):
-        return {one["code"] for one in json.loads(self.run_on(LAPTOP, "custos --json status", False).stdout)["findings"]}
+        status = json.loads(self.run_on(LAPTOP, "custos --json status", False).stdout)
+        return {one["code"] for one in status["findings"]}
 
     def test_the_site_comes_back_from_the_object_store(self):
         self.set_up_new_site()
@@ -42,14 +44,16 @@ class Offsite(BoundSiteTest):
         self.run_on(LAPTOP, f"custos backup destination set {store.url} {store.options}")
         self.site.wait_answer("backup destination show", lambda answer: answer["last_copy"])
         self.assertNotIn("backup-not-copied", self.codes())
-        self.assertEqual(self.run_on("n2", "grep -rl adds-but-never /var/lib /etc/custos /var/log", False).stdout, "")
+        self.assertEqual(
+            self.run_on("n2", "grep -rl adds-but-never /var/lib /etc/custos /var/log", False).stdout, "")
 
         self.run_on(LAPTOP, f"""custos provider rotate disk; custos backup create
 custos host quarantine {HOST} on --reason stolen""")
         destroyed_at = time.monotonic() + PROMISED_SECONDS
         self.run_on(SPARE, "custos-host rewrap")
         time.sleep(max(0, destroyed_at - time.monotonic()))  # The time itself is the promise.
-        made = sum(self.run_on(name, "cat /var/log/custos-watch.log").stdout.count("Backed up") for name in SERVERS)
+        made = sum(self.run_on(name, "cat /var/log/custos-watch.log").stdout.count("Backed up")
+                   for name in SERVERS)
         self.assertLessEqual(made, 4, "a backup must not cause another")
         self.site.renew(*SERVERS)
         self.hand_over("n1", files)
@@ -89,15 +93,16 @@ custos host quarantine {HOST} on --reason stolen""")
         self.run_on("n3", "custos backup daily")
         self.copy(HOST, "/etc/custos/keys/data.ckek", LAPTOP, "data.ckek")
         opening = f"{store.url} {store.options} --passphrase-file secret"
-        self.assertEqual(self.run_on(LAPTOP, f"custos backup open-key {opening} data.ckek | od -An -v -tx1 | tr -d ' \\n'").stdout,
-                         self.key.strip())
+        opened = self.run_on(LAPTOP, f"custos backup open-key {opening} data.ckek | od -An -v -tx1").stdout
+        self.assertEqual("".join(opened.split()), self.key.strip())
         self.assertEqual(self.site.custos(f"backup rehearse {opening}")["opened"], 1)
 
         newest = max(store.folder.glob("prod/*-cluster.custos-backup"))
         named = f"backup rehearse {store.url}/{newest.name} {store.options} --passphrase-file"
         self.assertEqual(self.site.custos(f"{named} secret")["backup"], f"{store.url}/{newest.name}")
         self.site.renew(SPARE)
-        self.hand_over(SPARE, {**store.files, "secret": self.run_on(LAPTOP, "cat secret").stdout, "wrong": "x" * 20})
+        self.hand_over(SPARE, {**store.files, "secret": self.run_on(LAPTOP, "cat secret").stdout,
+                               "wrong": "x" * 20})
         self.assertNotIn("Log in", self.run_on(SPARE, f"custos {named} wrong", check=False).stderr)
         self.assertIn("writes no backups to", self.run_on(SPARE, f"custos restore {opening}").stderr)
         self.run_on(SPARE, "custos backup daily")
@@ -106,12 +111,15 @@ custos host quarantine {HOST} on --reason stolen""")
         done = self.run_on(LAPTOP, f"custos backup rehearse {opening}", check=False)
         self.assertEqual(done.returncode, 1)
         self.assertIn(f"passed over the newer backup {store.url}/{newest.name}", done.stderr)
+        newest.unlink()
+        self.assert_fails(LAPTOP, f"custos backup rehearse {opening}", "the cluster's file is not beside it")
         self.run_on(LAPTOP, "custos backup destination remove")
         self.assertIn("backup-not-copied", self.codes())
 
     def test_backups_work_with_protected_keys_and_open_with_the_secret(self):
         self.set_up_new_site()
-        self.run_on("n2", """systemctl stop custos-coordinator; (umask 077; echo 'words that protect keys' > /etc/custos/phrase)
+        self.run_on("n2", """systemctl stop custos-coordinator;
+(umask 077; echo 'words that protect keys' > /etc/custos/phrase)
 echo 'node-key-passphrase-file = "/etc/custos/phrase"' >> /etc/custos/coordinator.toml
 custos-coordinator --config /etc/custos/coordinator.toml protect-keys passphrase
 chown custos-coordinator /etc/custos/phrase; systemctl start custos-coordinator""")
@@ -125,7 +133,8 @@ printf '[Service]\\nEnvironment=CREDENTIALS_DIRECTORY={credentials}\\n' > /etc/s
 systemctl start custos-coordinator""")
         self.wait_success("n3", "custos backup daily")
 
-        self.run_on("n1", f"""openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout > own.pub
+        self.run_on("n1", f"""
+openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout > own.pub
 custos backup create --out made --recipient own.pub; echo 'twelve or more letters' > phrase
 custos backup create --node n2 --out made/one --passphrase-file phrase
 cd .config/custos/context; for path in backup trust-authority-clusters/prod/backup; do

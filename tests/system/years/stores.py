@@ -40,11 +40,13 @@ class Bucket:
 
     url = "s3://vault/prod"
     options = f"--credentials s3.ini --endpoint http://{ADDRESS}:{S3_PORT}"
-    files = {"s3.ini": "[default]\r\naws_access_key_id = custos\r\naws_secret_access_key = adds-but-never-deletes\r\n"}
+    files = {"s3.ini": "[default]\r\naws_access_key_id = custos\r\n"
+                       "aws_secret_access_key = adds-but-never-deletes\r\n"}
 
     def __init__(self, test, folder):
-        self.server = _serve(test, [programs() / "minio", "server", "--quiet", "--address", f"{ADDRESS}:{S3_PORT}",
-                                    "--config-dir", folder / "minio", folder / "objects"], S3_PORT, folder / "minio.log",
+        server = [programs() / "minio", "server", "--quiet", "--address", f"{ADDRESS}:{S3_PORT}",
+                  "--config-dir", folder / "minio", folder / "objects"]
+        self.server = _serve(test, server, S3_PORT, folder / "minio.log",
                              {"MINIO_ROOT_USER": "owner", "MINIO_ROOT_PASSWORD": "of-the-store",
                               "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"})
         (folder / "policy.json").write_text(json.dumps(POLICY))

@@ -104,10 +104,12 @@ systemctl restart custos-host""")
 
     def test_a_recovery_ends_the_keys_of_the_lost_servers(self):
         self.set_up_new_site()
-        self.run_on("n3", "custos login --local")
+        self.run_on("n3", "custos login --local; custos admin add spare")
         self.site.systemctl("stop", ["n1", "n3"])
-        self.assertRegex(self.run_on("n2", "custos recover --yes").stderr,
-                         "a login of admin was stored on n1.*custos admin remove admin --key-id")
+        warnings = self.run_on("n2", "custos recover --yes").stderr
+        self.assertRegex(warnings, "a login of admin was stored on n1.*custos admin remove admin --key-id")
+        self.assertIn("custos admin remove spare --key-id", warnings)
+        self.run_on("n2", "custos admin remove spare")
         survivor = f"cluster status --node {node_url('n2')}"
         self.assert_denied("n3", f"custos {survivor}", "no access")
         self.assertEqual({one["name"]: [key.get("server") for key in one["keys"]]
@@ -116,26 +118,37 @@ systemctl restart custos-host""")
 
     def test_a_restore_repeats_a_removal_that_the_nodes_have_missed(self):
         self.set_up_new_site()
-        self.run_on("n1", "cp .config/custos/backup-passphrase secret; custos admin add gus; "
-                          "custos backup daily --out backups")
+        self.run_on("n1", "cp .config/custos/backup-passphrase secret; "
+                          "for name in gus hal ivy; do custos admin add $name; done; "
+                          "custos backup daily --out backups; custos admin remove hal")
+        [key] = (one["keys"][0]["id"] for one in self.site.custos("admin list") if one["name"] == "ivy")
         for name in SERVERS:
             self.run_on(name, "systemctl stop custos-node")
         self.assertIn("refuses gus", self.run_on("n1", "custos admin remove gus --yes", check=False).stderr)
-        self.assertIn("Administrators.delete gus", self.run_on("n1", "custos audit changes", check=False).stdout)
-        self.run_on("n1", "custos audit export > records")
+        self.assertIn("Administrators.delete gus",
+                      self.run_on("n1", "custos audit changes", check=False).stdout)
+        self.run_on("n1", f"custos admin remove ivy --key-id {key} --yes; custos audit export > records")
         self.site.systemctl("stop", SERVERS)
-        self.run_on("n1", "custos server set-aside --yes; "
-                          "custos restore backups --passphrase-file secret --audit records")
-        self.assert_denied("n1", "custos --cert gus.crt --key gus.key host list", "has no access")
+        # First there is only the coordinator's log, and then only the logs of the restored site.
+        for _ in range(2):
+            done = self.run_on("n1", "custos server set-aside --yes; "
+                                     "custos restore backups --passphrase-file secret --audit records")
+            self.assertEqual(done.stderr.count("Repeated:"), 3, done.stderr)
+            for name, reason in ("gus", "has no access"), ("hal", "has no access"), ("ivy", "withdrawn"):
+                self.assert_denied("n1", f"custos --cert {name}.crt --key {name}.key host list", reason)
+            self.assertIn("cluster.repeat", self.run_on("n1", "custos audit changes --all").stdout)
+            self.run_on("n1", "custos audit export --site > records")
         self.run_on("n1", "custos cluster rekey --yes")
         self.run_on("n1", "custos backup daily --out later")
-        verified = self.run_on("n1", "custos backup verify later/*-cluster.* --passphrase-file secret", check=False)
+        verified = self.run_on("n1", "custos backup verify later/*-cluster.* --passphrase-file secret",
+                               check=False)
         self.assertIn("passphrase", verified.stderr)
 
     def test_metrics_follow_the_list_on_a_standby_and_through_a_rekey(self):
         self.set_up_new_site()
         for program in ("node", "coordinator"):
-            self.run_on("n3", f"""printf 'ops-client-ca = "/etc/custos/ca.crt"\\n' >> /etc/custos/{program}.toml
+            self.run_on("n3", f"""
+printf 'ops-client-ca = "/etc/custos/ca.crt"\\n' >> /etc/custos/{program}.toml
 systemctl restart custos-{program}""")
         self.wait_success("n1", "[ -e gone.key ] || custos admin add gone")
         self.run_on("n1", "custos admin add reader --read-only; custos admin remove gone")
