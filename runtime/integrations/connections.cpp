@@ -48,11 +48,23 @@ std::optional<std::size_t> receive_input(const served_connection& from, next_ste
   return size > 0 ? std::optional(static_cast<std::size_t>(size)) : std::nullopt;
 }
 
+std::atomic<bool> is_finishing = false;
+std::atomic<std::size_t> calls_in_flight = 0;
+
+/// Counts one step of a conversation, up to the end of its answer.
+struct call_in_flight {
+  call_in_flight() { ++calls_in_flight; }
+  ~call_in_flight() { --calls_in_flight; }
+  call_in_flight(const call_in_flight&) = delete;
+  call_in_flight& operator=(const call_in_flight&) = delete;
+};
+
 void converse(served_connection& with, conversation& protocol) {
   crypto::wiped_bytes room(receive_bytes_max);
   for (auto next = next_step::proceed; next != next_step::close;) {
     const auto size = receive_input(with, next, room);
-    if (!size)
+    const call_in_flight counted;
+    if (!size || (is_finishing && next == next_step::wait_for_input))
       return;
     crypto::wiped_bytes output;
     with.is_being_served = true;
@@ -111,6 +123,15 @@ private:
 };
 
 } // namespace
+
+void finish_calls(std::chrono::seconds time_max) {
+  constexpr std::chrono::milliseconds pause{20};
+  is_finishing = true;
+  const auto deadline = steady::now() + time_max;
+  // A call that takes several steps is not counted for a moment between them.
+  for (unsigned idle = 0; idle < 2 && steady::now() < deadline; std::this_thread::sleep_for(pause))
+    idle = calls_in_flight == 0 ? idle + 1 : 0;
+}
 
 void serve_connections(const std::vector<files::descriptor>& listeners, std::size_t connections_max,
                        const conversation_source& accept) {

@@ -4,6 +4,7 @@
 #include "actors/integrations/conversation.hpp"
 #include "adapters/files/descriptor.hpp"
 
+#include <chrono>
 #include <functional>
 
 namespace custos::integrations {
@@ -15,5 +16,8 @@ using conversation_source = std::function<std::unique_ptr<conversation>()>;
 /// all others are being served.
 [[noreturn]] void serve_connections(const std::vector<files::descriptor>& listeners,
                                     std::size_t connections_max, const conversation_source& accept);
+
+/// Takes no more calls, and returns when those in flight are answered or the time is over.
+void finish_calls(std::chrono::seconds time_max);
 
 } // namespace custos::integrations

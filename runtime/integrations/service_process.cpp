@@ -15,6 +15,8 @@ namespace {
 
 /// This is longer than the agent takes to try all nodes.
 constexpr unsigned agent_response_s_max = 35;
+/// It is shorter than TimeoutStopSec of the units.
+constexpr std::chrono::seconds stop_time_max{25};
 constexpr std::size_t agent_text_bytes_max = 8192;
 
 result<json::object> read_agent_response(const crypto::secret_bytes& line) {
@@ -91,6 +93,7 @@ int run_service(const std::string& name, const service_options& options, const s
     }).detach();
   std::thread([&] { serve_connections(listeners, plan.connections_max, plan.accept); }).detach();
   runtime::await_stop();
+  finish_calls(stop_time_max);
   runtime::flush_log();
   std::_Exit(runtime::exit_ok);
 }

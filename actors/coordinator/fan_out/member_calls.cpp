@@ -188,7 +188,8 @@ later<target_outcomes> member_calls::in_turn(task_ptr run, std::vector<member> t
                              std::chrono::milliseconds::zero(), extra_time);
     // A task that is run again gets its earlier answers, in the order of its first run.
     const auto& last = out.emplace_back(std::move(said.front()));
-    if (last.status != 0 && last.status != 503) {
+    // 502 is the failure of a key server, which every node would meet.
+    if (last.status != 0 && (last.status < 500 || last.status == 502)) {
       if (const std::lock_guard guard(mutex_); out.size() > 1)
         first_members_[to.front().cluster] = last.target;
       break;
