@@ -24,6 +24,8 @@ constexpr auto names_of_causes = std::to_array<std::pair<cause, std::string_view
     {cause::denied, "denied"},
     {cause::quarantined, "quarantined"},
     {cause::needs_endorsement_password, "needs-endorsement-password"},
+    {cause::crl_overdue, "crl-overdue"},
+    {cause::servers_unreachable, "servers-unreachable"},
 });
 
 } // namespace

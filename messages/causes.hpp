@@ -25,6 +25,8 @@ enum class cause : std::uint16_t {
   denied,                  ///< A denial matches the TPM or its attestation key.
   quarantined,
   needs_endorsement_password,
+  crl_overdue,         ///< No CRL revokes the TPM, but a current one is missing.
+  servers_unreachable, ///< The network works, and no node of the host runs.
 
   // These concern only the process that has found them, and are never sent.
   not_an_integer,
@@ -32,7 +34,9 @@ enum class cause : std::uint16_t {
   response_lost,    ///< The request was sent, so it may have had its effect.
   owners_refused,   ///< A coordinator or node does not support the owners of keys yet.
   key_not_listed,   ///< This copy of the list of accepted keys refuses a key. A newer one may not.
-  url_refused,      ///< A coordinator does not accept a host's URL.
+  connection_refused, ///< The machine has answered, but nothing listens on the port.
+  no_route,           ///< The machine does not answer on its network.
+  url_refused,        ///< A coordinator does not accept a host's URL.
 };
 
 /// A fact that the cause does not have is empty. Facts may come from a host, so treat them as

@@ -61,6 +61,7 @@ struct quote_made {
   bytes ak_name = {};    ///< of the key that signed
   bytes os_log = {};     ///< what systemd measured; empty where it measures nothing
   bool ima_more = false; ///< the IMA log goes on behind `ima_log`
+  bytes boot_state = {}; ///< A digest of the attestation key and the PCRs that keys are sealed to.
 };
 
 /// Uses the attestation key as the initramfs does, which has none of the TPM's passwords.
@@ -155,6 +156,7 @@ struct host_status {
   bool knows_unmarked_initrd = false; ///< As in the last attestation_granted.
   std::optional<stated_cause> cause = {}; ///< The cause of `error`.
   std::string tpm_fingerprint = {}; ///< Of the endorsement key in use, once the agent has read it.
+  bytes boot_state = {};            ///< As in the last quote_made.
 };
 
 /// For local consumers.

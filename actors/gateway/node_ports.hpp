@@ -218,6 +218,8 @@ struct node_ports {
   std::function<bool()> audit_writable;
   /// Returns whether another node has changes that this one should have by now.
   std::function<bool()> is_behind = [] { return false; };
+  /// Returns whether this node leads or follows a leader, and so would know if it were behind.
+  std::function<bool()> has_leader = [] { return true; };
   /// Returns the share of the data directory's file system that is free, if it can be found.
   std::function<std::optional<double>()> disk_free = [] { return std::optional<double>(); };
   /// Returns when the certificates in the node's own settings expire.

@@ -158,8 +158,13 @@ error transfer_error(const std::string& origin, const transfer_step& step, error
   const auto why = cause == asio::error::no_protocol_option // The transport uses this for TLS.
                        ? "the other side ended the connection, or does not speak TLS"
                        : cause.message();
-  return caused_by(step.if_broken, make_error(errc::unavailable,
-                                              std::string(step.words) + " " + origin + ": " + why));
+  auto reason = step.if_broken;
+  if (step.words == connecting_step.words && cause == asio::error::connection_refused)
+    reason = custos::cause::connection_refused;
+  else if (step.words == connecting_step.words && cause == asio::error::host_unreachable)
+    reason = custos::cause::no_route;
+  return caused_by(
+      reason, make_error(errc::unavailable, std::string(step.words) + " " + origin + ": " + why));
 }
 
 } // namespace custos::http::internal

@@ -72,6 +72,8 @@ struct host_process final : server_threads {
   result<void> open();
   result<void> choose_name();
   void keep_keys();
+  /// Sets `is_refused`, and stores a change of it. The caller holds status_mutex.
+  void keep_standing(bool refused);
   /// Follows the stored services, and returns whether they show a later rekey.
   bool follow_services();
   result<bj::object> identity();
@@ -111,7 +113,8 @@ struct host_process final : server_threads {
   std::unique_ptr<local_listener> credentials;
   std::atomic<std::int64_t> rekey = 0; ///< The latest one that the CA of the services shows.
   /// A refusal stands until the host attests again, whatever errors come in between.
-  bool is_refused = false; // status_mutex guards it.
+  static constexpr const char* refused_key = "refused"; ///< It is in the store meanwhile.
+  bool is_refused = false;                              // status_mutex guards it.
   bool stopped = false;
   std::atomic<bool> has_machine_name = false; ///< No name is configured or stored yet.
 };
@@ -120,7 +123,8 @@ void host_process::report(const host_status& s) {
   {
     const std::lock_guard guard(status_mutex);
     last = s;
-    is_refused = host::is_refusal(s) || (is_refused && (s.state != "attested" || !s.error.empty()));
+    keep_standing(host::ends_kept_keys(s) ||
+                  (is_refused && (s.state != "attested" || !s.error.empty())));
     if (kept_keys)
       caf::anon_send(kept_keys, s);
   }
@@ -251,6 +255,18 @@ bool host_process::follow_services() {
   return rekey.exchange(number) < number;
 }
 
+void host_process::keep_standing(bool refused) {
+  if (std::exchange(is_refused, refused) == refused)
+    return;
+  rocksdb::write_batch batch;
+  if (refused)
+    batch.put(refused_key, std::string_view("true"));
+  else
+    batch.erase(refused_key);
+  if (const auto stored = store->write(batch); !stored)
+    log_warning("host.standing_not_stored", {{"detail", stored.failure().message}});
+}
+
 void host_process::keep_keys() {
   const auto say = [](const std::string& event, const std::string& detail) {
     log_info(event, {{"detail", detail}});
@@ -288,6 +304,8 @@ result<void> host_process::open() {
   CUSTOS_TRY(managers,
              host_managers::open(store, management_ca, options.managers, options.coordinator));
   CUSTOS_CHECK(choose_name());
+  CUSTOS_TRY(const auto refusal, store->get(refused_key));
+  is_refused = refusal.has_value();
   const auto boots = std::make_shared<boot_records>(store, now);
   if (boots->has_bound_root())
     if (const auto closed = host::close_unmarked_phase(options.tcti); !closed)

@@ -190,6 +190,7 @@ gateway::node_ports node_process::ports() {
   };
   p.audit_writable = [gauges = audit_gauges] { return gauges->writable.load(); };
   p.is_behind = [this] { return cluster->is_behind(); };
+  p.has_leader = [this] { return cluster->leader_known(); };
   p.disk_free = [this] { return free_share_of(options.data_dir); };
   p.local_certificates = [this] {
     return etcd_certificate_ends(options.etcd, first_identity.name);

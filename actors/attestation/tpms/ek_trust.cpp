@@ -215,15 +215,18 @@ ek_certificate_judgement judge_ek_certificate(const crypto::certificate& leaf,
       path) {
     out.path = *path;
     profile = trust.profile_below(path->back());
-    const auto unrevoked = crypto::check_revocation(*path, trust.crls(),
-                                                    {.now = now,
-                                                     .require_current = settings.require_crls,
-                                                     .allow_sha1 = settings.allow_sha1_certificates,
-                                                     .anchors = trust.anchors().certificates(),
-                                                     .intermediates = intermediates});
-    if (!unrevoked)
+    const auto check = [&](bool require_current) {
+      return crypto::check_revocation(*path, trust.crls(),
+                                      {.now = now,
+                                       .require_current = require_current,
+                                       .allow_sha1 = settings.allow_sha1_certificates,
+                                       .anchors = trust.anchors().certificates(),
+                                       .intermediates = intermediates});
+    };
+    if (const auto unrevoked = check(settings.require_crls); !unrevoked)
       out.revocation =
-          not_trusted("the EK certificate or its chain: " + unrevoked.failure().message);
+          caused_by(settings.require_crls && check(false) ? cause::crl_overdue : cause::none,
+                    not_trusted("the EK certificate or its chain: " + unrevoked.failure().message));
   } else {
     out.chain = not_trusted(
         "the EK certificate does not lead to a trusted TPM CA: " + path.failure().message +

@@ -65,6 +65,8 @@ result<boot_settings> read_settings(std::string_view document) {
   CUSTOS_TRY(out.trusted, read_services_of(o));
   CUSTOS_TRY(const auto wait_s, o.integer("wait_s", 0, 86400));
   out.wait_s = static_cast<unsigned>(wait_s);
+  CUSTOS_TRY(const auto kept_wait_s, o.optional_integer("kept_key_wait_s", 0, 86400));
+  out.kept_key_wait_s = static_cast<unsigned>(kept_wait_s.value_or(out.kept_key_wait_s));
   CUSTOS_TRY(auto volumes, o.child("volumes"));
   for (const auto& uuid : volumes.names()) {
     CUSTOS_TRY(auto one, volumes.child(uuid));
@@ -105,12 +107,14 @@ result<void> save_settings(const folders& in, const boot_settings& settings) {
     if (!known.provider.empty())
       volumes[uuid].get_object()["provider"] = known.provider;
   }
-  const auto document =
-      json::canonical(bj::object{{"host", settings.host},
-                                 {"services", bj::parse(host::services_document(settings.trusted))},
-                                 {"wait_s", settings.wait_s},
-                                 {"volumes", std::move(volumes)}});
-  return files::write_file(settings_file(in), as_bytes(document), 0644);
+  bj::object document{{"host", settings.host},
+                      {"services", bj::parse(host::services_document(settings.trusted))},
+                      {"wait_s", settings.wait_s},
+                      {"volumes", std::move(volumes)}};
+  // The initramfs is measured, so the default must not change it.
+  if (settings.kept_key_wait_s != boot_settings::kept_key_wait_s_default)
+    document["kept_key_wait_s"] = settings.kept_key_wait_s;
+  return files::write_file(settings_file(in), as_bytes(json::canonical(document)), 0644);
 }
 
 result<settings_lock> lock_settings(const folders& in) {

@@ -25,10 +25,13 @@ bytes fingerprint_of(const crypto::secret_bytes& volume_key);
 /// initramfs.json. It is measured with the initramfs, so it has what must be trusted, and what
 /// seldom changes.
 struct boot_settings {
+  static constexpr unsigned kept_key_wait_s_default = 30;
+
   std::string host;
-  host_services trusted;                       ///< for their certificates
-  std::map<std::string, known_volume> volumes; ///< by UUID
-  unsigned wait_s = 0;                         ///< for a node
+  host_services trusted;                              ///< for their certificates
+  std::map<std::string, known_volume> volumes;        ///< by UUID
+  unsigned wait_s = 0;                                ///< for a node
+  unsigned kept_key_wait_s = kept_key_wait_s_default; ///< For a silent one, if a key is kept.
 };
 /// Parses the text of initramfs.json. Fails with the errors of adapters/json.
 result<boot_settings> read_settings(std::string_view document);

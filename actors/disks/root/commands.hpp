@@ -34,6 +34,7 @@ struct bind_options {
   std::string
       recovery_recipient; ///< file with a public key; "none": print the key; empty: as before
   unsigned boot_wait_s = 300;
+  std::optional<unsigned> kept_key_wait_s = {};
   bool has_provider = false, has_boot_wait = false; ///< The option was given.
   bool from_clevis = false; ///< Clevis supplies the passphrase, and then loses its key slots.
   bool is_moved = false;    ///< The key of another host, which was handed over, is the passphrase.

@@ -4,6 +4,7 @@
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/provider_report.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/gateway/unsure_answer.hpp"
 
 #include <algorithm>
 #include <array>
@@ -164,9 +165,15 @@ route_handler node_api::while_enabled(route_handler h) const {
       why.retry_after_s = 1;
       return respond(http::problem(why));
     }
-    if (ports_.config->load()->settings.services_enabled)
+    if (!ports_.config->load()->settings.services_enabled)
+      return refuse(r.request, r.principal, services_disabled(), respond);
+    if (ports_.has_leader())
       return h(std::move(r), respond);
-    refuse(r.request, r.principal, services_disabled(), respond);
+    const bool is_rewrap = r.request.path.ends_with("/rewrap");
+    h(std::move(r), [respond, is_rewrap](http::response answer) {
+      mark_as_unsure(answer, is_rewrap);
+      respond(std::move(answer));
+    });
   };
 }
 

@@ -148,6 +148,7 @@ async<attestation_granted> agent_core::prove_boot() {
   }
   CUSTOS_CO_TRY(auto q, co_await ask_tpm(actor_.quote, wanted));
   status_.boot = q.boot;
+  status_.boot_state = q.boot_state;
   status_.notice = q.event_log.empty() ? no_event_log : "";
   if (q.ak_name != ak_name_) { // the TPM was cleared since: its new key is not enrolled yet
     set_ak_name(q.ak_name);

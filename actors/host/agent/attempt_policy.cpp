@@ -2,6 +2,7 @@
 
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
+#include "messages/protocol/gateway/unsure_answer.hpp"
 #include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
@@ -66,6 +67,8 @@ error error_without_token(const host_status& status, std::optional<error> refusa
 }
 
 bool is_of_one_node(const http::response& answer) {
+  if (gateway::is_unsure(answer))
+    return true;
   if (answer.status < 400)
     return false;
   if (answer.status >= 500)

@@ -1,6 +1,7 @@
 #include "actors/host/agent/node_caller.hpp"
 
 #include "actors/host/agent/attempt_policy.hpp"
+#include "messages/causes.hpp"
 
 namespace custos::host {
 
@@ -14,6 +15,8 @@ constexpr std::chrono::milliseconds call_timeout{13000};
 int weight_of(const result<http::response>& answer) {
   if (!answer) // Only the refusal of an ended era has a check.
     return answer.failure().check.empty() ? 0 : 1;
+  if (answer->status < 400) // A node without a leader has served the call.
+    return 3;
   return answer->status >= 500 ? 1 : 2;
 }
 
@@ -26,6 +29,8 @@ struct node_caller::round {
   std::size_t asked = 0;              ///< of nodes, from the first
   std::size_t waiting = 0;            ///< for answers
   std::optional<answer> best;
+  std::size_t refusing = 0; ///< Nodes whose machine has refused the connection.
+  std::size_t absent = 0;   ///< Nodes whose machine is not on the network.
 };
 
 later<node_caller::answer> node_caller::ask(async_scope& scope, question q,
@@ -68,6 +73,12 @@ void node_caller::heard(const std::shared_ptr<round>& r, answer got) {
   const bool decides = got.response && !is_of_one_node(*got.response);
   if (!decides)
     avoid(got.node);
+  const auto reason = got.response ? cause::none : got.response.failure().reason;
+  r->refusing += reason == cause::connection_refused ? 1 : 0;
+  r->absent += reason == cause::no_route ? 1 : 0;
+  // Only a refused connection shows that the host's own network works.
+  if (r->refusing != 0 && r->refusing + r->absent == r->nodes.size())
+    got.response.failure().reason = cause::servers_unreachable;
   if (decides || !r->best || weight_of(got.response) >= weight_of(r->best->response))
     r->best = std::move(got);
   if (!decides && r->asked < r->nodes.size())

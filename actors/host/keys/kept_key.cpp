@@ -1,6 +1,7 @@
 #include "actors/host/keys/kept_key.hpp"
 
 #include "adapters/crypto/crypto.hpp"
+#include "messages/causes.hpp"
 #include "messages/checks.hpp"
 #include "messages/clock.hpp"
 
@@ -78,6 +79,26 @@ bool is_refusal(const host_status& s) {
   return s.state == "unconfigured" || (about_check(s.check).is_lasting && !s.retryable);
 }
 
+bool ends_kept_keys(const error& e) {
+  const auto concerns = about_check(e.check).concerns;
+  return is_refusal(e) && concerns != concern::key_server && concerns != concern::connection &&
+         concerns != concern::token && concerns != concern::node && e.check != checks::clock &&
+         e.reason != cause::crl_overdue;
+}
+
+bool ends_kept_keys(const host_status& s) {
+  return s.state == "unconfigured" ||
+         (is_refusal(s) && ends_kept_keys(received_refusal(s.check, s.error, s.cause)));
+}
+
+bytes mark_of_boot(const sealed_to_boot& sealed, const crypto::secret_bytes& lease_key,
+                   byte_view boot_state) {
+  const auto pcrs = "boot " + std::to_string(sealed.pcrs) + " ";
+  return to_bytes(crypto::hmac_sha256(lease_key.reveal_secret(),
+                                      {as_bytes(pcrs), crypto::sha256(boot_state),
+                                       crypto::sha256(sealed.public_area), sealed.private_area}));
+}
+
 void add_event(std::vector<key_event>& events, const char* what, std::int64_t now) {
   if (events.size() >= key_events_max)
     events.erase(events.begin());
@@ -96,6 +117,8 @@ boost::json::object json_of(const kept_key& kept) {
     out["tpm_epoch"] = *kept.tpm_epoch;
     out["tpm_lease"] = crypto::base64url(kept.tpm_lease);
   }
+  if (!kept.boot_mark.empty())
+    out["boot_mark"] = crypto::base64url(kept.boot_mark);
   return out;
 }
 
@@ -109,6 +132,8 @@ result<kept_key> read_kept_key(json::object o) {
   CUSTOS_TRY(out.since, o.integer("since", 0, INT64_MAX));
   CUSTOS_TRY(out.until, o.integer("until", 0, INT64_MAX));
   CUSTOS_TRY(out.lease, o.base64url("lease", sealed_part_bytes_max));
+  CUSTOS_TRY(auto mark, o.optional_base64url("boot_mark", sealed_part_bytes_max));
+  out.boot_mark = std::move(mark).value_or(bytes());
   CUSTOS_TRY(out.tpm_epoch, read_tpm_epoch(o));
   if (out.tpm_epoch) {
     CUSTOS_TRY(out.tpm_lease, o.base64url("tpm_lease", sealed_part_bytes_max));

@@ -4,6 +4,7 @@
 
 #include "actors/host/agent/attested_clock.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/checks.hpp"
 #include "messages/host.hpp"
 #include "messages/keys.hpp"
 
@@ -20,6 +21,7 @@ struct kept_key {
   /// See clock_reading. Earlier releases neither write nor read it, so it has an HMAC of its own.
   std::optional<std::int64_t> tpm_epoch = {};
   bytes tpm_lease = {};
+  bytes boot_mark = {}; ///< While mark_of_boot() returns it, the key need not be sealed again.
 };
 
 /// Derived from the key, and tells nothing of it. So the running system can renew the lease of a
@@ -39,12 +41,20 @@ bool is_silence(const error& e);
 /// Returns whether a node's failure to open one key will last, as after its primary key was
 /// retired.
 inline bool is_dead_key(const error& e) {
-  return !e.retryable && !is_silence(e);
+  return !e.retryable && !is_silence(e) && about_check(e.check).concerns != concern::key_server;
 }
-/// A node has said no, and a new attempt would not change that: what is kept has to go.
+/// A node has said no, and a new attempt would not change that.
 bool is_refusal(const error& e);
 /// The same of the agent: it is refused, or no longer a member of anything.
 bool is_refusal(const host_status& s);
+/// Returns whether a refusal is a decision about the host or the key, so that kept keys have to go.
+/// A wrong clock, an overdue CRL and the failure of a key server are not.
+bool ends_kept_keys(const error& e);
+bool ends_kept_keys(const host_status& s);
+
+/// Returns the mark of a key that was sealed in the state `boot_state`, as host_status has it.
+bytes mark_of_boot(const sealed_to_boot& sealed, const crypto::secret_bytes& lease_key,
+                   byte_view boot_state);
 
 /// Beyond key_events_max the oldest is dropped.
 void add_event(std::vector<key_event>& events, const char* what, std::int64_t now);

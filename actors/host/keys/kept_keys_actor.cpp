@@ -180,7 +180,7 @@ private:
     CUSTOS_CO_TRY(auto lease_key, lease_key_of(*k->key));
     const seal_to_boot seal{k->key};
     CUSTOS_CO_TRY(auto sealed, co_await ask<sealed_to_boot>(this, deps_.tpm, sealing_budget, seal));
-    if (is_refusal(status_))
+    if (ends_kept_keys(status_))
       co_return result<void>();
     auto& entry = entries_[name];
     entry.provider = r.provider;
@@ -202,7 +202,7 @@ private:
   /// Returns the key from the TPM if the agent gave none because no node answers. Otherwise it
   /// fails with `why`.
   async<key_ready> do_without(std::string name, error why) {
-    if (is_refusal(why))
+    if (ends_kept_keys(why))
       drop(name, why.message);
     const auto found = entries_.find(name);
     // A node that can be reached gets its word before the TPM is asked.
@@ -245,7 +245,7 @@ private:
     status_ = s;
     if (s.state == "attested" && s.error.empty())
       return begin_renewal();
-    if (!is_refusal(s))
+    if (!ends_kept_keys(s))
       return;
     std::vector<std::string> names;
     for (const auto& [name, entry] : entries_)
@@ -273,9 +273,13 @@ private:
       name = next->first;
       if (next->second.key && !next->second.lease_key) {
         const auto s = co_await unseal(*next->second.key); // fails for a key of another boot
-        if (s)
-          if (auto opened = recognise(name, *s->secret); !opened)
-            drop(name, opened.failure().message);
+        // A lease that seems over may show only a wrong clock, so the node's answer decides.
+        if (const auto known = entries_.find(name);
+            s && known != entries_.end() && known->second.key) {
+          CUSTOS_CO_TRY(auto lease_key, lease_key_of(*s->secret));
+          known->second.lease_key =
+              std::make_shared<const crypto::secret_bytes>(std::move(lease_key));
+        }
       }
       const auto found = entries_.find(name);
       if (found == entries_.end())
@@ -285,7 +289,7 @@ private:
                                   "/keys/v1/providers/" + found->second.provider + "/rewrap",
                                   gateway::encode_rewrap({item}), kept_label};
       const auto a = co_await ask<key_service_answer>(this, deps_.agent, node_patience, call);
-      if (!a && !is_refusal(a.failure()))
+      if (!a && !ends_kept_keys(a.failure()))
         co_return a.failure();
       if (!a)
         drop(name, a.failure().message);

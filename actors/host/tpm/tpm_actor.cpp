@@ -3,6 +3,7 @@
 #include "actors/host/tpm/ek_choice.hpp"
 #include "actors/host/tpm/ima_list.hpp"
 #include "actors/host/tpm/logs.hpp"
+#include "adapters/crypto/crypto.hpp"
 #include "messages/caf_error.hpp"
 
 #include <set>
@@ -200,12 +201,23 @@ private:
     out.pcrs = std::move(quoted.pcrs);
     out.boot = {quoted.clock.reset_count, quoted.clock.restart_count};
     out.ak_name = ak_name_;
+    out.boot_state = boot_state_of(out.pcrs);
     // What grows is read after the quote, so that it covers what was quoted.
     if (!q.banks.empty())
       add_os_log(out);
     if (measured)
       add_ima_log(q, out);
     return out;
+  }
+
+  /// Returns a digest of the attestation key and of those PCRs that seal() would use.
+  [[nodiscard]] bytes boot_state_of(const std::vector<pcr_value>& pcrs) const {
+    auto state = crypto::base64url(ak_name_);
+    for (const auto& one : pcrs)
+      if (((1U << one.pcr) & (ima_pcr_mask | systemd_phase_pcr_mask)) == 0)
+        state += " " + std::to_string(one.bank) + ":" + std::to_string(one.pcr) + ":" +
+                 crypto::base64url(one.value);
+    return to_bytes(crypto::sha256(as_bytes(state)));
   }
 
   /// Empty where the kernel has none: images may know PCRs by their values.

@@ -131,6 +131,11 @@ public:
     return ask<key_ready>(agent_, request_key{token.provider, key_bytes, {}, token.key.context});
   }
 
+  result<bytes> boot_state() override {
+    CUSTOS_TRY(auto status, ask<host_status>(agent_, get_host_status{}));
+    return std::move(status.boot_state);
+  }
+
   result<sealed_to_boot> seal(crypto::secret_ptr key) override {
     return ask<sealed_to_boot>(tpm_, seal_to_boot{std::move(key)});
   }

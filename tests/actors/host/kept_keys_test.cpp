@@ -213,6 +213,21 @@ TEST_F(kept_keys_test, a_provider_that_allows_it_no_longer_ends_it_within_the_ho
   EXPECT_EQ(refusal(), "no node answers");
 }
 
+TEST_F(kept_keys_test, a_wrong_clock_or_an_overdue_crl_does_not_end_it) {
+  EXPECT_EQ(refusal(), "");
+  tell("failed", "the clock is wrong", "clock");
+  host_status overdue;
+  overdue.state = "failed";
+  overdue.error = "no current CRL";
+  overdue.check = "ek-not-trusted";
+  overdue.cause = stated_cause{"crl-overdue"};
+  caf::anon_send(service, overdue);
+  run();
+  restart();
+  nodes_go();
+  EXPECT_EQ(refusal(), "");
+}
+
 TEST_F(kept_keys_test, a_refusal_ends_it_and_uses_are_still_reported) {
   EXPECT_EQ(refusal(), "");
   nodes_go();

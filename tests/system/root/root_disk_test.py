@@ -398,8 +398,21 @@ class RootDisk(Site):
         self.stack.stop("n1")
         self.addCleanup(self.stack.start_node, "n1")
         self.assertNotIn("quarantined", self.command("attest").stdout)
+        self.stack.stop(HOST)
+        self.start_system("failed")
         self.assertIn("no longer kept", self.command("refresh-root").stderr)
         self.assertNotIn("kept", volume.token())
+
+    def test_a_kept_key_is_sealed_once_and_used_when_all_connections_are_refused(self):
+        volume, _ = self.bound("--kept-key-wait-seconds", 3600, wait=3600)
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.opens(volume)
+        sealed = volume.token()["kept"]["private"]
+        self.opens(volume)
+        self.assertEqual(volume.token()["kept"]["private"], sealed)
+        self.stack.stop("n1")
+        self.addCleanup(self.stack.start_node, "n1")
+        self.assertIn("from the TPM", self.opens(volume))
 
     def test_a_kept_key_ends_on_every_volume_of_a_refused_boot(self):
         volumes = [self.bound()[0], self.bound()[0]]

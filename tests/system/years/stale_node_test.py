@@ -42,6 +42,22 @@ class StaleNode(SiteTest):
         self.status_of(self.follower, lambda status: status["revision"] >= revision)
         self.assertEqual(self.run_on(HOST, GET_KEY, check=False).stdout, "")
 
+    def test_a_node_that_is_cut_off_marks_its_refusal_and_the_host_asks_the_others(self):
+        self.run_on(self.follower, "systemctl stop custos-node")
+        self.wait_success(LAPTOP, "custos provider rotate disk; custos backup create")
+        key = self.wait_success(HOST, "custos-host get-key later --format hex")
+        for name in (self.leader, self.other):
+            self.run_on(self.follower, f"ip route add blackhole {NETWORK}.{ADDRESSES[name]}")
+        self.run_on(self.follower, "systemctl start custos-node", check=False)
+        for name in (self.leader, self.other):
+            self.run_on(HOST, f"ip route add unreachable {NETWORK}.{ADDRESSES[name]}")
+        self.run_on(HOST, "systemctl restart custos-host")
+        get_later = "custos-host get-key later --format hex"
+        self.wait_result(HOST, get_later, lambda done: "primary key" in done.stderr)
+        for name in (self.leader, self.other):
+            self.run_on(HOST, f"ip route del unreachable {NETWORK}.{ADDRESSES[name]}")
+        self.assertEqual(self.run_on(HOST, get_later).stdout, key)
+
     def test_commands_name_a_node_that_is_away(self):
         self.run_on(self.follower, "systemctl stop custos-node")
         for words in (f"host quarantine {HOST} on", "admin remove admin"):

@@ -218,6 +218,7 @@ result<int> bind(const host::agent_address& agent, const folders& in, const bind
   settings.host = identity.host;
   settings.trusted = identity.services;
   settings.wait_s = o.boot_wait_s;
+  settings.kept_key_wait_s = o.kept_key_wait_s.value_or(settings.kept_key_wait_s);
   if (!recipient && former && !former->recovery.sealed.empty())
     say("warning: the recovery key was sealed to a recipient, but the new one is only printed. "
         "Save it, or bind again with --recovery-recipient");

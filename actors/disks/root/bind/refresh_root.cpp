@@ -57,7 +57,10 @@ result<void> ask_node(check_request& request, bound_volume& v) {
   auto& outcome = request.answers[v.volume.uuid()];
   if (!answer) {
     outcome = answer.failure();
-    if (host::is_refusal(answer.failure()) || was_last_refused(agent))
+    // Only the agent knows whether an untrusted TPM is due to an overdue CRL.
+    if ((host::ends_kept_keys(answer.failure()) &&
+         answer.failure().check != checks::ek_not_trusted) ||
+        was_last_refused(agent))
       drop_kept_key(v);
     return answer.failure();
   }

@@ -26,6 +26,8 @@ public:
 
   /// Asks for a new key for the provider and context of the token. Call it after open().
   virtual result<key_ready> generate(const host::root_token& token, std::uint32_t key_bytes) = 0;
+  /// Returns host_status::boot_state as of the last attestation.
+  virtual result<bytes> boot_state() = 0;
   virtual result<sealed_to_boot> seal(crypto::secret_ptr key) = 0;
   virtual result<boot_secret> unseal(const sealed_to_boot& sealed) = 0;
   /// Returns the time for leases and events: the node's once the host is attested. After unseal()

@@ -10,6 +10,7 @@
 #include "adapters/text/shell_word.hpp"
 #include "adapters/tpm/host_tpm.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/causes.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/phase_words.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
@@ -32,9 +33,8 @@ using steady = std::chrono::steady_clock;
 constexpr std::chrono::seconds volumes_patience{30};
 /// The wait for the other volumes, counted from when the latest volume appeared.
 constexpr std::chrono::seconds spare_volumes_patience{10};
-/// With the network, where the TPM has the key anyway.
-constexpr std::chrono::seconds kept_key_patience{30};
-constexpr std::chrono::seconds between_attempts{1};
+constexpr std::chrono::milliseconds between_first_attempts{200};
+constexpr std::chrono::milliseconds between_attempts{1000};
 /// Failures are usual for so long, and not worth a line on the screen.
 constexpr std::chrono::seconds network_start{5};
 
@@ -127,7 +127,7 @@ public:
     if (given)
       return take(v, *given);
     auto why = given.failure();
-    if (host::is_refusal(why) && std::exchange(v.token.kept, std::nullopt))
+    if (host::ends_kept_keys(why) && std::exchange(v.token.kept, std::nullopt))
       report(save(v));
     if (!v.token.kept || !host::is_silence(why))
       return why;
@@ -140,7 +140,7 @@ public:
   void drop_if_refused(bound_volume& v) {
     if (!v.token.kept)
       return;
-    if (const auto key = agent_.open(v.token); !key && host::is_refusal(key.failure())) {
+    if (const auto key = agent_.open(v.token); !key && host::ends_kept_keys(key.failure())) {
       v.token.kept.reset();
       report(save(v));
     }
@@ -157,20 +157,40 @@ private:
   /// nodes start, too.
   result<key_ready> ask_nodes(const bound_volume& v) {
     const std::chrono::seconds wait(settings_.wait_s);
-    const auto patience = v.token.kept ? std::min(wait, kept_key_patience) : wait;
+    const auto patience =
+        v.token.kept ? std::min(wait, std::chrono::seconds(settings_.kept_key_wait_s)) : wait;
     for (std::string said;;) {
       auto key = agent_.open(v.token);
       const auto left = std::chrono::ceil<std::chrono::seconds>(began_ + patience - steady::now());
-      if (key || !may_pass(key.failure()) || left.count() <= 0 || interrupted_)
+      if (key || !may_pass(key.failure()) || left.count() <= 0 || interrupted_ ||
+          (key.failure().reason == cause::servers_unreachable && has_usable_lease(v)))
         return key;
-      if (steady::now() > began_ + network_start &&
-          std::exchange(said, key.failure().message) != key.failure().message)
+      const bool is_early = steady::now() <= began_ + network_start;
+      if (!is_early && std::exchange(said, key.failure().message) != key.failure().message)
         say(said + "; trying for " + std::to_string(left.count()) +
             " s more. Press Enter to stop waiting");
-      interrupted_ = !pause_unless_typed(between_attempts);
+      interrupted_ = !pause_unless_typed(
+          is_early && host::is_silence(key.failure()) ? between_first_attempts : between_attempts);
       if (interrupted_)
         return key;
     }
+  }
+
+  /// Servers that are starting get the whole wait if the kept key would not open the volume.
+  bool has_usable_lease(const bound_volume& v) {
+    if (!v.token.kept)
+      return false;
+    const auto& key = unsealed(v);
+    return key && host::check_lease(*v.token.kept, *key->secret, agent_.time());
+  }
+
+  /// Returns what the TPM has answered for the volume's kept key. It is asked only once.
+  const result<boot_secret>& unsealed(const bound_volume& v) {
+    const auto found = unsealed_.find(v.volume.uuid());
+    return found != unsealed_.end()
+               ? found->second
+               : unsealed_.emplace(v.volume.uuid(), agent_.unseal(v.token.kept->sealed))
+                     .first->second;
   }
 
   static bool may_pass(const error& e) {
@@ -182,9 +202,9 @@ private:
     say("attested; " + v.volume.uuid() + " has its key from the provider " + v.token.provider);
     report(record_used_network(in_));
     v.token.is_untested = false;
-    v.token.kept.reset();
+    const auto before = std::exchange(v.token.kept, std::nullopt);
     if (given.days_without_node != 0)
-      report(keep(v, given));
+      report(keep(v, given, before));
     report(save(v));
     report(maintain_slots(v, *given.key, settings_.volumes.at(v.volume.uuid()).recipient));
     report(follow_rekey(v, *given.key));
@@ -203,14 +223,23 @@ private:
     next.key = crypto::secret_bytes(opened.key->reveal_secret());
     CUSTOS_CHECK(replace_slot_key(v, old_key, next, rekey));
     if (opened.days_without_node != 0)
-      CUSTOS_CHECK(keep(v, opened));
+      CUSTOS_CHECK(keep(v, opened, std::nullopt));
     return save(v);
   }
 
-  result<void> keep(bound_volume& v, const key_ready& given) {
-    host::kept_key kept;
-    CUSTOS_TRY(kept.sealed, agent_.seal(given.key));
+  /// Seals the key, unless `before` has the same one for the same TPM and PCRs.
+  result<void> keep(bound_volume& v, const key_ready& given,
+                    const std::optional<host::kept_key>& before) {
     CUSTOS_TRY(const auto lease_key, leave_lease_key(v, *given.key));
+    CUSTOS_TRY(const auto state, agent_.boot_state());
+    host::kept_key kept;
+    if (before &&
+        crypto::equal(before->boot_mark, host::mark_of_boot(before->sealed, lease_key, state))) {
+      kept.sealed = before->sealed;
+    } else {
+      CUSTOS_TRY(kept.sealed, agent_.seal(given.key));
+    }
+    kept.boot_mark = host::mark_of_boot(kept.sealed, lease_key, state);
     host::renew(kept, lease_key, agent_.time(), given.days_without_node);
     v.token.kept = std::move(kept);
     return {};
@@ -218,7 +247,7 @@ private:
 
   /// No key leaves before its use is in the header.
   result<void> take_kept(bound_volume& v) {
-    CUSTOS_TRY(const auto key, agent_.unseal(v.token.kept->sealed));
+    CUSTOS_TRY(const auto key, result<boot_secret>(unsealed(v)));
     CUSTOS_TRY(const auto now, host::check_lease(*v.token.kept, *key.secret, agent_.time()));
     host::add_event(v.token.key.events, opened_without_node, now);
     CUSTOS_CHECK(save(v));
@@ -249,6 +278,7 @@ private:
   const folders& in_;
   steady::time_point began_ = steady::now();
   bool interrupted_ = false;
+  std::map<std::string, result<boot_secret>> unsealed_; ///< By UUID.
 };
 
 result<void> make_run_folder(const folders& in) {

@@ -135,7 +135,8 @@ void check_initramfs(const result<next_initramfs>& image, const folders& in,
          image->name +
              " has an earlier release of Custos, which needs a correct clock and every volume",
          advice, true});
-  if (copy->wait_s != settings.wait_s || differs_from_copy(*image, in, "host.toml"))
+  if (copy->wait_s != settings.wait_s || copy->kept_key_wait_s != settings.kept_key_wait_s ||
+      differs_from_copy(*image, in, "host.toml"))
     return findings.push_back(
         {"initramfs", check_result::warning,
          image->name + " contains Custos, but an older host.toml or --boot-wait-seconds", advice});

@@ -1,5 +1,6 @@
 #include "actors/host/agent/attempt_clock.hpp"
 #include "actors/host/agent/attempt_policy.hpp"
+#include "messages/protocol/gateway/unsure_answer.hpp"
 #include "messages/protocol/host/services.hpp"
 
 #include <gtest/gtest.h>
@@ -171,6 +172,22 @@ TEST(attempt_policy, knows_which_answers_another_node_may_not_give) {
     EXPECT_FALSE(of_one_node(errc::attestation_failed, check)) << check;
   EXPECT_FALSE(of_one_node(errc::rate_limited, "gate-rate"));
   EXPECT_FALSE(of_one_node(errc::not_found));
+}
+
+TEST(attempt_policy, asks_another_node_after_the_refusal_of_one_without_a_leader) {
+  const auto unsure = [](const char* check) {
+    auto answer = http::problem(refused(check, false));
+    gateway::mark_as_unsure(answer, false);
+    return answer;
+  };
+  for (const auto* const check : {"base-image", "primary-key-unknown", "gate-access"}) {
+    EXPECT_TRUE(is_of_one_node(unsure(check))) << check;
+    EXPECT_TRUE(http::error_of(unsure(check)).retryable) << check;
+  }
+  for (const auto* const check : {"host-quarantined", "ek-denied", "key-revoked"}) {
+    EXPECT_FALSE(is_of_one_node(unsure(check))) << check;
+    EXPECT_FALSE(http::error_of(unsure(check)).retryable) << check;
+  }
 }
 
 } // namespace custos::host::attempts_tests
