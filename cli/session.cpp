@@ -137,9 +137,12 @@ result<http::response> session::send(http::call call) {
   call.timeout = std::chrono::seconds(options_.timeout_s);
   const auto url = call.url;
   auto answer = client->send_wait(std::move(call));
-  if (!answer)
-    return caused_by(answer.failure().reason,
-                     field_error(answer.failure().code, url, answer.failure().message));
+  if (!answer) {
+    auto why = field_error(answer.failure().code, url, answer.failure().message);
+    if (answer.failure().check == out_of_service_check)
+      why.check = out_of_service_check;
+    return caused_by(answer.failure().reason, std::move(why));
+  }
   refused_ = answer->status >= 300;
   return answer;
 }

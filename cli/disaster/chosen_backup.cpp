@@ -81,6 +81,10 @@ std::string about_rivals(const std::string& first, const backup_rivals& others) 
          (others.has_foreign_ca
               ? "They were rekeyed separately, so ONE MAY BE A THIEF'S. Compare the ids with "
                 "`custos cluster status`, and keep the site's backups in a new place"
+          : others.has_older_ca
+              ? "It was rekeyed, so no other can end it. If it goes on, run `custos cluster "
+                "end-era` "
+                "there with each other id. If another does, keep its backups in a new place"
               : "On the site that goes on, run `custos cluster end-era` with each other id");
 }
 

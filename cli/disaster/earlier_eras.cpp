@@ -28,6 +28,16 @@ std::vector<std::filesystem::path> entries_beginning_with(const std::filesystem:
   return out;
 }
 
+/// An interrupted restore may have left an older file, which does not count.
+std::filesystem::path local_era_file() {
+  const auto all = entries_beginning_with(node_data_folder, cluster::era_file_prefix);
+  const auto newest = std::ranges::max_element(all, {}, [](const auto& file) {
+    std::error_code gone;
+    return std::filesystem::last_write_time(file, gone);
+  });
+  return newest == all.end() ? cluster::era_file(node_data_folder, "") : *newest;
+}
+
 void add_remembered(const protocol::era_memory& memory, const cluster::cluster_keys& keys,
                     eras_by_id& out) {
   for (const auto& one : memory.all())
@@ -66,11 +76,14 @@ result<std::vector<std::string>> answering_servers(const cluster::cluster_keys& 
         std::async(std::launch::async, &http::client::send_wait, client, std::move(call)));
   }
   protocol::era_memory seen;
+  protocol::era_memory sent;
+  sent.learn(news);
   std::vector<std::string> out;
   for (std::size_t i = 0; i < urls.size(); ++i)
     if (const auto answer = answers[i].get()) {
       const auto era = seen.learn(protocol::era_header_of(*answer));
-      if (!era || !seen.successor_of(era->signer, era->id))
+      if (!era || !(seen.successor_of(era->signer, era->id) ||
+                    sent.facts_of(era->id).has_ended(keys.cluster_id)))
         out.push_back(urls[i]);
     }
   add_remembered(seen, keys, eras);
@@ -92,16 +105,12 @@ protocol::era_facts era_following(const eras_by_id& earlier, bool ends_them) {
 }
 
 bool has_local_era_ended(const std::string& cluster_id) {
-  return std::ranges::any_of(
-      entries_beginning_with(node_data_folder, cluster::era_file_prefix), [&](const auto& file) {
-        return std::ranges::any_of(protocol::era_memory(file).all(), [&](const auto& one) {
-          return one->facts.has_ended(cluster_id);
-        });
-      });
+  return std::ranges::any_of(protocol::era_memory(local_era_file()).all(),
+                             [&](const auto& one) { return one->facts.has_ended(cluster_id); });
 }
 
-std::string proof_of_local_era(const std::string& cluster_id) {
-  return protocol::era_memory(cluster::era_file(node_data_folder, cluster_id)).request_header();
+std::string proof_of_local_era() {
+  return protocol::era_memory(local_era_file()).request_header();
 }
 
 } // namespace custos::cli

@@ -3,6 +3,7 @@
 
 #include "cluster/secrets/cluster_keys.hpp"
 #include "messages/protocol/era/era.hpp"
+#include "runtime/program/demo_machine.hpp"
 
 #include <map>
 
@@ -15,7 +16,8 @@ using eras_by_id = std::map<std::string, protocol::era_facts>;
 void add_eras_seen_here(const cluster::cluster_keys& keys, eras_by_id& out);
 
 /// Returns the URLs at which a node of the site answers whose era has not ended, and adds the eras
-/// of all that answer. It first sends each the proofs in `news`, if there are any.
+/// of all that answer. It first sends each the proofs in `news`, if there are any, and
+/// leaves out the servers of an era in them that has ended that of `keys`.
 result<std::vector<std::string>> answering_servers(const cluster::cluster_keys& keys,
                                                    const std::vector<std::string>& urls,
                                                    eras_by_id& eras, const std::string& news = {});
@@ -26,7 +28,10 @@ protocol::era_facts era_following(const eras_by_id& earlier, bool ends_them);
 /// Returns whether the era of this machine's node has ended that of the cluster with this id.
 bool has_local_era_ended(const std::string& cluster_id);
 
-/// Returns the proof of the era of this machine's node, which has this id.
-std::string proof_of_local_era(const std::string& cluster_id);
+/// Returns the proof of the era of this machine's node.
+std::string proof_of_local_era();
+
+/// The URLs of the servers that a restore on this machine has left running, one on each line.
+inline const std::string rival_servers_file = runtime::machine_path("/etc/custos/rival-servers");
 
 } // namespace custos::cli

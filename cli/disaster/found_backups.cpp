@@ -161,6 +161,7 @@ backup_rivals sort_newest_first(std::vector<found_backup>& all) {
   for (const auto& [name, line] : lines)
     if (const auto& top = lines.at(line_of(all.front())); &line != &top && !line.is_replaced) {
       rivals.ids.push_back(line.cluster_id);
+      rivals.has_older_ca = rivals.has_older_ca || top.is_rekey_of(line);
       rivals.has_foreign_ca =
           rivals.has_foreign_ca || !(top.has_ca_of(line) || top.is_rekey_of(line));
     }

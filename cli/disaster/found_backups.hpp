@@ -24,6 +24,7 @@ struct found_backups {
 /// The clusters that the first backup's cluster is not known to have replaced.
 struct backup_rivals {
   std::vector<std::string> ids;
+  bool has_older_ca = false;   ///< The first one has rekeyed the CA of one of them.
   bool has_foreign_ca = false; ///< The first one's CA does not follow that of one of them.
 };
 

@@ -72,14 +72,15 @@ result<bool> agree_on_restore(session& s, const site_restore_arguments& a, const
   }
   warn(running +
        "Those servers go on, and hosts accept both. Stop them with `custos cluster end-era " +
-       plan.about.cluster_id + "` here, or restore with --take-over or --trial.");
+       plan.about.cluster_id + "` here. For a test, use --trial next time.");
+  CUSTOS_CHECK(
+      files::replace_file(rival_servers_file, as_bytes(text::joined(answering, "\n")), 0644));
   return false;
 }
 
-/// Creates the node's data. Returns the proof for servers that answer and have to stop, or an empty
-/// text.
-result<std::string> restore_local_node(session& s, const site_restore_arguments& a,
-                                       const restore_plan& plan) {
+/// Creates the node's data, and returns whether servers of the site have answered.
+result<bool> restore_local_node(session& s, const site_restore_arguments& a,
+                                const restore_plan& plan) {
   auto earlier = plan.earlier_eras;
   std::vector<std::string> answering;
   if (!a.is_trial) {
@@ -91,18 +92,17 @@ result<std::string> restore_local_node(session& s, const site_restore_arguments&
   s.say("Restoring " + plan.about.name + " as of " + plan.about.created + "...");
   CUSTOS_TRY(const auto node_key, prepare_node_key(a.server));
   const auto era = era_following(earlier, ends_earlier);
-  CUSTOS_TRY(const auto keys,
-             backup::restore_cluster({node_data_folder, plan.node, node_key, era,
-                                      records_of_repetitions(plan.later.originals, era.number)},
-                                     plan.cluster));
+  CUSTOS_CHECK(backup::restore_cluster({node_data_folder, plan.node, node_key, era,
+                                        records_of_repetitions(plan.later.originals, era.number)},
+                                       plan.cluster));
   warn_of_key_file(s, node_key.choice);
-  return ends_earlier && !answering.empty() ? proof_of_local_era(keys.cluster_id) : "";
+  return !answering.empty();
 }
 
-result<void> stop_earlier_servers(const restore_plan& plan, const std::string& proof) {
+result<void> stop_earlier_servers(const restore_plan& plan) {
   eras_by_id eras;
   CUSTOS_TRY(const auto running,
-             answering_servers(plan.cluster.keys, plan.earlier_urls, eras, proof));
+             answering_servers(plan.cluster.keys, plan.earlier_urls, eras, proof_of_local_era()));
   if (!running.empty())
     warn("The servers at " + text::joined(running) +
          " have not stopped. They have an earlier "
@@ -186,11 +186,18 @@ result<void> restore_site(session& s, const site_restore_arguments& a) {
   CUSTOS_TRY(const auto plan, plan_restore(a));
   CUSTOS_CHECK(check_new_or_repeated(plan));
   const bool is_repeated = cluster::is_initialized(node_data_folder);
-  if (!is_repeated) {
-    CUSTOS_TRY(const auto proof, restore_local_node(s, a, plan));
-    if (!proof.empty())
-      CUSTOS_CHECK(stop_earlier_servers(plan, proof));
+  if (is_repeated && !a.is_trial && !has_local_era_ended(plan.about.cluster_id)) {
+    const auto beside =
+        "This server was restored beside the running site. To stop that, run `custos "
+        "cluster end-era " +
+        plan.about.cluster_id + "` here";
+    if (a.takes_over)
+      return field_error(errc::invalid_argument, "--take-over", beside);
+    warn(beside);
   }
+  CUSTOS_TRY(const bool may_run, is_repeated ? result<bool>(true) : restore_local_node(s, a, plan));
+  if (may_run && has_local_era_ended(plan.about.cluster_id))
+    CUSTOS_CHECK(stop_earlier_servers(plan));
   CUSTOS_CHECK(restore_local_coordinator(a.server, plan));
   record_backup_time(plan.about.created);
   s.say("Starting the node and the coordinator...");

@@ -7,6 +7,7 @@
 #include "cli/confirm.hpp"
 #include "cli/disaster/backup_plan.hpp"
 #include "cli/disaster/disaster_commands.hpp"
+#include "cli/disaster/earlier_eras.hpp"
 #include "cli/disaster/restore_plan.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/context.hpp"
@@ -39,6 +40,7 @@ std::vector<std::filesystem::path> state_of_server() {
       coordinator_certificate_file,
       cluster_ca_file,
       restored_from_file,
+      rival_servers_file,
       stored_plan_file,
       runtime::machine_path("/etc/systemd/system/custos-coordinator.service.d/setup.conf")};
   if (const auto context = context_folder()) {

@@ -86,7 +86,7 @@ backup_store::open(const protocol::backup_destination& place) {
 
 result<std::string> backup_store::run(std::vector<std::string> words) const {
   words.insert(words.begin(), {"rclone", "--config=/dev/null", "--quiet", "--retries=1",
-                               "--low-level-retries=2", "--contimeout=10s", "--timeout=30s"});
+                               "--low-level-retries=2", "--contimeout=10s", "--timeout=15s"});
   auto done = runtime::run_for_output(std::move(words), settings_, store_listing_bytes_max);
   if (!done)
     return field_error(done.failure().code, url_, done.failure().message);

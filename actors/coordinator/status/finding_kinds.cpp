@@ -151,7 +151,7 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
     {"night-failed", severity::warning, passes, "Backups", own,
      "The automatic backup on {subjects} failed at {time}: {detail}"},
     {"night-incomplete", severity::warning, passes, "Backups", own,
-     "The automatic backup on {subjects} was stored at {time}, but did not finish: {detail}"},
+     "The automatic backup on {subjects} was stored, but a later step failed at {time}: {detail}"},
     {"night-running", severity::unknown, passes, "Backups", own,
      "The hook of the backup on {subjects} began at {time}, and is still running or was "
      "killed."},

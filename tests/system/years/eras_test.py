@@ -157,6 +157,12 @@ class Eras(BoundSiteTest):
         self.run_on(SPARE, "rm later/*-cluster.*; mv later backups")
         self.assert_fails(SPARE, REHEARSE, "the cluster's file is not beside it")
 
+        self.assert_fails("n3", f"{older} --take-over", "custos cluster end-era")
+        other = self.site.custos(f"cluster status --node {node_url(SPARE)}", SPARE)["cluster_id"]
+        done = self.run_on("n3", f"custos --json cluster end-era {other}")
+        self.assertIn(node_url(SPARE), str(json.loads(done.stdout)["stopped"]), done.stdout + done.stderr)
+        self.assertFalse(self.serves(SPARE))
+
     def test_the_newest_backup_is_chosen_without_a_clock(self):
         self.set_up_new_site()
         self.site.set_year(1)
