@@ -81,8 +81,8 @@ result<void> node_process::open_state() {
                            }));
   CUSTOS_CHECK(cluster::take_start_note(
       options.data_dir, store->keys()->cluster_id,
-      [&](const std::vector<cluster::start_record>& records) -> result<void> {
-        for (const auto& one : records)
+      [&](const std::vector<cluster::start_record>& left) -> result<void> {
+        for (const auto& one : left)
           log.append({"root", "", one.action, one.object.empty() ? first_identity.name : one.object,
                       "ok", one.detail},
                      now());
