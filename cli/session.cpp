@@ -30,6 +30,7 @@
 #include "cli/times.hpp"
 #include "cli/vcenter/commands.hpp"
 #include "cli/warn.hpp"
+#include "cluster/config/config_store_actor.hpp"
 #include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
 #include "messages/protocol/era/era_client.hpp"
@@ -139,8 +140,8 @@ result<http::response> session::send(http::call call) {
   auto answer = client->send_wait(std::move(call));
   if (!answer) {
     auto why = field_error(answer.failure().code, url, answer.failure().message);
-    if (answer.failure().check == out_of_service_check)
-      why.check = out_of_service_check;
+    if (answer.failure().check == custos::cluster::out_of_service_check)
+      why.check = custos::cluster::out_of_service_check;
     return caused_by(answer.failure().reason, std::move(why));
   }
   refused_ = answer->status >= 300;

@@ -48,9 +48,6 @@ class node_fallback;
 
 enum class cluster_kind : std::uint8_t { trust_authority, trusted };
 
-/// The check in the error of a node that does not serve, such as one of an ended era.
-inline constexpr const char* out_of_service_check = "cluster-out-of-service";
-
 /// The names of files are given as they were typed; errors name the flag or file.
 class session {
 public:

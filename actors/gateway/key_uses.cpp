@@ -47,8 +47,7 @@ async<> store_key_uses_once(const node_ports& ports, const std::vector<accepted_
 }
 
 /// The caller has its answer already. If this fails, a later call of the same key tries again.
-later<void> store_in_background(const node_ports& ports, accepted_key use) {
-  std::vector<accepted_key> uses(1, std::move(use));
+later<void> store_in_background(const node_ports& ports, std::vector<accepted_key> uses) {
   [[maybe_unused]] const auto stored = co_await store_key_uses(ports, std::move(uses));
 }
 
@@ -88,7 +87,7 @@ void key_use_notes::note(const node_ports& ports, const crypto::certificate& pee
     if (!attempts_.emplace(use.name, use.used).second)
       return;
   }
-  start_unguarded(store_in_background(ports, std::move(use)));
+  start_unguarded(store_in_background(ports, {use}));
 }
 
 } // namespace custos::gateway

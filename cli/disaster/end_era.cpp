@@ -7,6 +7,7 @@
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/disaster/earlier_eras.hpp"
 #include "cli/readable.hpp"
+#include "cluster/config/config_store_actor.hpp"
 
 #include <sstream>
 
@@ -30,7 +31,7 @@ std::vector<std::string> stop_known_rivals(session& s, const std::string& own_no
   std::istringstream lines{std::string(*known)};
   for (std::string url; std::getline(lines, url);)
     if (const auto answer = s.ask_node(url, "GET", "/cluster/v1/status");
-        !answer && answer.failure().check == out_of_service_check)
+        !answer && answer.failure().check == cluster::out_of_service_check)
       stopped.push_back(url);
     else
       s.warn(url + " is not known to have stopped. Switch it off, or repeat this command");

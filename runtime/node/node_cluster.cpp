@@ -216,8 +216,8 @@ bool node_cluster::may_succeed_later(const error& e) {
 std::optional<error> node_cluster::out_of_service() const {
   {
     const std::lock_guard guard(mutex_);
-    if (failure_)
-      return failure_;
+    if (ending_ || failure_)
+      return ending_ ? ending_ : failure_;
   }
   return gauges_->in_service == 0 ? std::optional(not_yet()) : std::nullopt;
 }
@@ -229,7 +229,7 @@ bool node_cluster::has_all_links() const {
 
 void node_cluster::end_service(const error& why) {
   const std::lock_guard guard(mutex_);
-  if (const auto before = std::exchange(failure_, why); !before || before->message != why.message)
+  if (const auto before = std::exchange(ending_, why); !before || before->message != why.message)
     log_error("cluster.out_of_service", {{"detail", why.message}});
 }
 

@@ -164,6 +164,7 @@ private:
 
   mutable std::mutex mutex_; ///< guards what follows
   std::optional<error> failure_;
+  std::optional<error> ending_; ///< The end of the era, which explains any later failure.
   std::optional<cluster::replica::link_address> address_; ///< as the membership has it
   std::vector<cluster::key_recipient> recipients_;        ///< the members, by their keys
   std::vector<cluster::replica::known_member> members_;
