@@ -14,7 +14,6 @@ namespace {
 
 /// Twice the depth that libcryptsetup accepts, so that no token of another program is too deep.
 constexpr std::size_t metadata_depth_max = 64;
-constexpr std::uint64_t binary_header_bytes = 4096;
 /// The format allows 128 MiB of key slots; no size or offset in a header is larger than this.
 constexpr std::uint64_t header_extent_bytes_max = 256U << 20U;
 
@@ -145,6 +144,28 @@ result<header_extents> read_header_extents(std::string_view metadata, int slot) 
   if (out.slot_offset < out.metadata_bytes || out.slot_offset + out.slot_bytes > out.total_bytes)
     return make_error(errc::malformed,
                       "key slot " + std::to_string(slot) + " lies outside the header");
+  return out;
+}
+
+result<std::string> with_quick_digest(std::string_view metadata, std::string_view salt,
+                                      std::string_view digest) {
+  CUSTOS_TRY(auto header, parse_metadata(metadata));
+  CUSTOS_TRY(const auto json_bytes, metadata_extent(header, "/config/json_size"));
+  if (count_data_keys(header) != 1)
+    return make_error(errc::malformed, "the header has no single digest of its data");
+  for (auto& one : header.at("digests").get_object())
+    if (metadata_count(one.value(), "/segments") != 0) {
+      auto& members = one.value().get_object();
+      members["type"] = "pbkdf2";
+      members["hash"] = "sha256";
+      members["iterations"] = random_key_iterations;
+      members["salt"] = salt;
+      members["digest"] = digest;
+    }
+  auto out = boost::json::serialize(header);
+  if (out.size() >= json_bytes)
+    return make_error(errc::malformed, "the header's metadata does not fit into its area");
+  out.resize(json_bytes);
   return out;
 }
 

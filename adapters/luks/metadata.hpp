@@ -15,6 +15,8 @@ namespace custos::luks {
 inline constexpr const char* slots_token_type = "custos-slots";
 /// The PBKDF2 iterations for a random key: the library's minimum (NIST SP 800-132, 5.2).
 inline constexpr std::uint32_t random_key_iterations = 1000;
+/// Each of the two copies of the metadata follows a binary header of this size.
+inline constexpr std::size_t binary_header_bytes = 4096;
 
 /// The settings that, together with the volume key, decide what a mapping of the volume shows.
 struct data_layout {
@@ -40,6 +42,12 @@ struct header_extents {
 /// Returns where these parts are. Fails with errc::forbidden if the key slot does not exist, and
 /// with errc::malformed if it lies outside the header.
 result<header_extents> read_header_extents(std::string_view metadata, int slot);
+
+/// Returns the whole JSON area of a header whose data has this digest, which is from PBKDF2 with
+/// SHA-256 and random_key_iterations. `salt` and `digest` are base64. Fails with errc::malformed if
+/// the metadata cannot be read or does not fit.
+result<std::string> with_quick_digest(std::string_view metadata, std::string_view salt,
+                                      std::string_view digest);
 
 struct key_slot {
   int number = 0;

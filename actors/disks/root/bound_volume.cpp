@@ -179,6 +179,9 @@ result<void> save(bound_volume& v) {
     return !written && written.failure().check == luks::header_full_check &&
            !v.token.ak_certificate.empty();
   };
+  if (!written && written.failure().check == luks::header_full_check &&
+      !std::exchange(v.token.quick_digest, {}).empty())
+    written = write();
   // A header has 12 KiB for all slots and tokens, and some makers' chains are long.
   if (needs_room()) {
     v.token.ak_certificate = host::shorten_ak_certificate(v.token.ak_certificate);

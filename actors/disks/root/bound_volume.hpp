@@ -61,8 +61,8 @@ result<void> check_kind(const luks::volume& volume, host::volume_kind kind);
 result<bound_volume> open_bound(const std::string& device,
                                 host::volume_kind advised = host::volume_kind::root);
 /// Writes the header if the token differs from the one in it. If the header is too full, the
-/// certificate of the attestation key is shortened, then a new kept key is left out, and then the
-/// certificate.
+/// quick digest is left out, the certificate of the attestation key is shortened, then a new kept
+/// key is left out, and then the certificate.
 result<void> save(bound_volume& v);
 
 /// What the running agent says of its host.

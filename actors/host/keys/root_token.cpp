@@ -2,6 +2,7 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/luks/metadata.hpp"
+#include "adapters/luks/quick_digest.hpp"
 #include "messages/config.hpp"
 #include "messages/protocol/gateway/key_wire.hpp"
 #include "messages/protocol/host/services.hpp"
@@ -110,6 +111,8 @@ std::string token_document(const root_token& t, bool has_slot) {
     out["addresses"] = bj::value_from(t.addresses);
   if (!t.eras.empty())
     out["eras"] = t.eras;
+  if (!t.quick_digest.empty())
+    out["digest"] = crypto::base64url(t.quick_digest);
   if (t.kept)
     out["kept"] = json_of(*t.kept);
   return json::canonical(out);
@@ -132,6 +135,9 @@ result<root_token> read_root_token(std::string_view document, volume_kind kind) 
     CUSTOS_TRY(out.addresses, read_node_addresses(o));
     CUSTOS_TRY(const auto eras, o.optional_string("eras", root_eras_bytes_max));
     out.eras = eras.value_or("");
+    // A boot replaces a digest that is missing or damaged.
+    if (auto digest = o.base64url("digest", luks::quick_digest_bytes))
+      out.quick_digest = *std::move(digest);
     CUSTOS_TRY(out.attestation_key, o.base64url("attestation_key", token_text_bytes_max));
     CUSTOS_TRY(out.ak_certificate, o.base64url("ak_certificate", root_certificate_bytes_max));
   }

@@ -59,8 +59,9 @@ struct root_token {
   std::int64_t rekey = 0; ///< The latest rekey of the cluster when the key was made.
   node_addresses addresses = {};
   bool is_untested =
-      false;             ///< The token was restored, and its key has not opened the volume since.
-  std::string eras = {}; ///< The proofs that keep a boot from using the servers of an ended era.
+      false;               ///< The token was restored, and its key has not opened the volume since.
+  std::string eras = {};   ///< The proofs that keep a boot from using the servers of an ended era.
+  bytes quick_digest = {}; ///< The volume key's digest, as in adapters/luks/quick_digest.hpp.
 };
 
 /// Returns the token as JSON. It lists its key slot in `keyslots` only if `has_slot` is true.

@@ -196,6 +196,26 @@ class RootDisk(Site):
         self.assertEqual(self.good(self.command(*asked)).stdout, key.hex())
         self.refused(self.initramfs(), DENIED, "no keys in an initramfs")
 
+    def test_a_boot_uses_a_quick_digest_and_replaces_a_wrong_one(self):
+        volume = self.bound()[0]
+        copy, right = self.memory / "headers" / volume.uuid, volume.token()["digest"]
+
+        def digest_of(file):
+            return json.loads(cryptsetup("luksDump", "--dump-json-metadata", file).stdout)["digests"]["0"]
+
+        def opens_quickly():
+            self.opens(volume)
+            self.assertEqual(cryptsetup("open", "--test-passphrase", "--key-file", "-", "--header", copy,
+                                        volume.file, given=self.keys()[volume.uuid]).returncode, 0)
+            self.assertEqual((digest_of(volume.file), volume.token()["digest"]), (own, right))
+            return digest_of(copy) != own
+        own = digest_of(volume.file)
+        self.assertTrue(opens_quickly())
+        for wrong in "A" * len(right), "", "?", 7:
+            volume.set_token({**volume.token(), "digest": wrong})
+            self.assertFalse(opens_quickly())
+        self.assertTrue(opens_quickly())
+
     def test_another_kernel_and_no_node_are_explained(self):
         self.bound()
         done = self.initramfs("6.1.0-2")

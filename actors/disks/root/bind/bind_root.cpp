@@ -7,6 +7,7 @@
 #include "actors/disks/root/earlier/unrecorded_slot.hpp"
 #include "actors/disks/root/own_slots.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/luks/quick_digest.hpp"
 #include "adapters/process/exit_codes.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
 
@@ -212,6 +213,7 @@ result<int> bind(const host::agent_address& agent, const folders& in, const bind
 
   bound_volume v{std::move(volume), std::move(made.token)};
   take_identity(v.token, identity);
+  CUSTOS_TRY(v.token.quick_digest, luks::quick_digest_of(unlocked.volume_key, uuid));
   v.token.rekey = protocol::rekey_number_of(identity.services);
   const bool is_interrupted = former && former->provider == o.provider &&
                               !settings.volumes.contains(uuid) && own_slot(v.volume, former->slot);

@@ -266,9 +266,10 @@ private:
     return lease_key;
   }
 
-  result<void> hand_over(const bound_volume& v, const crypto::secret_bytes& key) const {
+  result<void> hand_over(bound_volume& v, const crypto::secret_bytes& key) const {
     const auto header = in_.run + "/headers/" + v.volume.uuid();
-    CUSTOS_CHECK(copy_verified_header(v, settings_.volumes.at(v.volume.uuid()), key, header));
+    CUSTOS_TRY(v.token.quick_digest,
+               copy_verified_header(v, settings_.volumes.at(v.volume.uuid()), key, header));
     CUSTOS_CHECK(files::write_file(header + ".slot", as_bytes(std::to_string(v.token.slot)), 0400));
     return files::write_file(in_.run + "/keys/" + v.volume.uuid(), key.reveal_secret(), 0400);
   }

@@ -1,6 +1,7 @@
 #include "actors/disks/root/boot/verified_header.hpp"
 
 #include "adapters/luks/metadata.hpp"
+#include "adapters/luks/quick_digest.hpp"
 #include "messages/subjects.hpp"
 
 #include <algorithm>
@@ -57,29 +58,37 @@ result<void> verify_layout(const luks::volume& header, const known_volume& known
   return {};
 }
 
-result<void> verify_contents(const bound_volume& v, const known_volume& known,
-                             const crypto::secret_bytes& key, const luks::volume& header) {
+/// Returns the quick digest of the verified volume key.
+result<bytes> verify_contents(const bound_volume& v, const known_volume& known,
+                              const crypto::secret_bytes& key, const luks::volume& header) {
   CUSTOS_CHECK(verify_layout(header, known));
   CUSTOS_TRY(const auto volume_key, header.volume_key(key, v.token.slot));
   if (header.uuid() != v.volume.uuid() || fingerprint_of(volume_key) != known.fingerprint)
     return make_error(errc::forbidden, "it is not the volume that was bound, or it was "
                                        "re-encrypted since: bind it again");
   // volume_key() also reads a slot that is not assigned to the data, whereas test() refuses it.
-  return header.test(v.token.slot, key);
+  CUSTOS_CHECK(header.test(v.token.slot, key));
+  return luks::quick_digest_of(volume_key, header.uuid());
 }
 
-result<void> verify_copy(const bound_volume& v, const known_volume& known,
-                         const crypto::secret_bytes& key, const std::string& copy) {
+/// Nothing rests on `quick_digest`, because all checks are made on the copy that has it.
+result<bytes> verify_copy(const bound_volume& v, const known_volume& known,
+                          const crypto::secret_bytes& key, const std::string& copy,
+                          byte_view quick_digest) {
   CUSTOS_CHECK(copy_header(v, copy));
+  if (!quick_digest.empty()) {
+    CUSTOS_TRY(const auto metadata, v.volume.metadata());
+    CUSTOS_CHECK(luks::write_quick_digest(copy, metadata, v.volume.uuid(), quick_digest));
+  }
   CUSTOS_TRY(const auto header, luks::volume::open(copy));
   return verify_contents(v, known, key, header);
 }
 
 /// Rewords a failure so that it names the volume instead of the file `copy` that was verified.
-result<void> explain_verification(const bound_volume& v, result<void> verified,
-                                  const std::string& copy) {
+result<bytes> explain_verification(const bound_volume& v, result<bytes> verified,
+                                   const std::string& copy) {
   if (verified)
-    return {};
+    return verified;
   auto why = std::move(verified).failure();
   why.message = v.volume.device() + ": " + without_subject(why.message, copy);
   if (why.code == errc::forbidden)
@@ -89,14 +98,19 @@ result<void> explain_verification(const bound_volume& v, result<void> verified,
 
 } // namespace
 
-result<void> copy_verified_header(const bound_volume& v, const known_volume& known,
-                                  const crypto::secret_bytes& key, const std::string& copy) {
-  return explain_verification(v, verify_copy(v, known, key, copy), copy);
+result<bytes> copy_verified_header(const bound_volume& v, const known_volume& known,
+                                   const crypto::secret_bytes& key, const std::string& copy) {
+  if (!v.token.quick_digest.empty())
+    if (auto quickly = verify_copy(v, known, key, copy, v.token.quick_digest))
+      return quickly;
+  return explain_verification(v, verify_copy(v, known, key, copy, {}), copy);
 }
 
 result<void> verify_header(const bound_volume& v, const known_volume& known,
                            const crypto::secret_bytes& key) {
-  return explain_verification(v, verify_contents(v, known, key, v.volume), v.volume.device());
+  CUSTOS_CHECK(
+      explain_verification(v, verify_contents(v, known, key, v.volume), v.volume.device()));
+  return {};
 }
 
 } // namespace custos::root
