@@ -78,8 +78,7 @@ struct scene {
     return out;
   }
   [[nodiscard]] token_check tokens() const {
-    return tokens_of("https://trust.example",
-                     [this](std::int64_t) { return std::span<const jose::trusted_key>(keys); });
+    return tokens_of("https://trust.example", [this](std::int64_t) { return keys; });
   }
   [[nodiscard]] gate make_gate() const { return gate(tokens(), limits()); }
   [[nodiscard]] crypto::secret_bytes open() const {

@@ -11,6 +11,7 @@
 
 #include <array>
 #include <boost/json/fwd.hpp>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -69,6 +70,8 @@ inline constexpr std::array<std::string_view, 4> signature_algorithms{"ES256", "
 /// Whether `alg` is one of them and signs with keys of this type.
 bool fits(std::string_view alg, crypto::key_type type);
 
+class own_signatures;
+
 /// A private key ready to sign tokens of one type: what is the same in all of them is made once.
 /// Immutable once made; copies share the key.
 struct signer {
@@ -76,6 +79,7 @@ struct signer {
   std::string alg;
   std::string kid;
   std::string encoded_header; ///< base64url of a protected header of exactly alg, kid and typ
+  std::shared_ptr<own_signatures> made = {}; ///< If set, it receives every token that is signed.
 };
 /// errc::invalid_argument: an algorithm that is none or does not fit the key, no kid, no type.
 result<signer> signer_of(crypto::key private_key, std::string_view alg, std::string_view kid,
@@ -92,6 +96,8 @@ struct trusted_key {
   std::string kid;
   crypto::key key;
   std::string alg; ///< "ES256", "ES384", "RS256" or "PS256": the only one accepted with this key
+  /// If set, this key has signed the tokens in it, and they need no verification.
+  std::shared_ptr<const own_signatures> made = {};
 };
 
 /// The keys of a JWK set that verify signatures of ours: `kid`; `use` "sig" or none; an `alg` that

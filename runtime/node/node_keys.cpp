@@ -241,6 +241,12 @@ keyprovider::key_fast_path_dependencies node_process::fast_path_dependencies() {
                           {as_bytes("custos key ids")});
   given.key_id_secret = std::make_shared<const crypto::secret_bytes>(byte_view(id_secret));
   crypto::wipe(id_secret.data(), id_secret.size());
+  given.check_token = keyprovider::tokens_of(store->keys()->issuer,
+                                             [source = token_keys, cell = config](std::int64_t at) {
+                                               const auto ring = source->of(cell->load()).ring;
+                                               const auto trusted = ring->trusted_at(at);
+                                               return std::vector(trusted.begin(), trusted.end());
+                                             });
   // The gate's own view of the keys: used under its lock only.
   struct gate_view {
     config_reader config;
@@ -248,9 +254,6 @@ keyprovider::key_fast_path_dependencies node_process::fast_path_dependencies() {
   };
   const auto view = std::make_shared<gate_view>(
       gate_view{config_reader(config), attestation::token_keyring_reader(token_keys)});
-  given.check_token = keyprovider::tokens_of(store->keys()->issuer, [view](std::int64_t at) {
-    return view->keys.get(view->config.get()).trusted_at(at);
-  });
   given.token_keys_generation = [view, at = now] {
     return view->keys.trust_generation(view->config.get(), at());
   };

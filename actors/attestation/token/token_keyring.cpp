@@ -1,4 +1,5 @@
 #include "actors/attestation/token/token_keyring.hpp"
+#include "adapters/jose/own_signatures.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -57,7 +58,8 @@ token_keyring::make(const initial_key& initial, const object_index<token_key>& k
                     const key_opener& open) {
   const std::shared_ptr<token_keyring> out(new token_keyring());
   CUSTOS_TRY(out->fallback_, make_token_signer(initial.key, "ES256", initial.kid));
-  out->trusted_.push_back({initial.kid, initial.key, "ES256"});
+  out->fallback_.made = std::make_shared<jose::own_signatures>();
+  out->trusted_.push_back({initial.kid, initial.key, "ES256", out->fallback_.made});
   out->expires_.push_back(never);
   std::vector<const token_key*> order;
   for (auto it = keys.begin(); it != keys.end(); ++it)
@@ -87,7 +89,8 @@ void token_keyring::add(const token_key& k, const key_opener& open) {
   auto by = make_token_signer(*std::move(private_key), k.algorithm, k.name);
   if (!by)
     return complain(by.failure());
-  trusted_.push_back({k.name, *std::move(public_key), k.algorithm});
+  by->made = std::make_shared<jose::own_signatures>();
+  trusted_.push_back({k.name, *std::move(public_key), k.algorithm, by->made});
   expires_.push_back(k.expires);
   signers_.push_back({*std::move(by), k.signs_from, std::min(k.signs_until, k.expires)});
 }

@@ -220,7 +220,7 @@ result<gate::verdict*> gate::check_token(const key_caller& caller, std::int64_t 
   if (const auto known = verdicts_.find(id);
       known != verdicts_.end() && known->second.facts.expires > now)
     return &known->second;
-  auto facts = check_(caller.token, now);
+  auto facts = check_(caller.token, now); // Other calls may use the gate in the meantime.
   if (!facts) {
     auto e = std::move(facts).failure();
     if (!e.check.empty())

@@ -5,15 +5,15 @@
 
 #include <cstdint>
 #include <functional>
-#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace custos::keyprovider {
 
 /// The keys that tokens may be signed with at this time, those before included while their tokens
-/// live. Called on the gate's thread; what it gives is good until it is called again.
-using token_keys = std::function<std::span<const jose::trusted_key>(std::int64_t now)>;
+/// live. Several threads may call it at once.
+using token_keys = std::function<std::vector<jose::trusted_key>(std::int64_t now)>;
 
 /// Accepts tokens of this issuer for key operations (attestation::key_audience), and no others.
 inline token_check tokens_of(std::string issuer, token_keys keys) {

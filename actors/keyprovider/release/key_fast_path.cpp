@@ -21,7 +21,8 @@ result<key_to_open> gated_call::to_open(kek_ciphertext&& parsed, const decrypt_k
 }
 
 key_fast_path::key_fast_path(key_fast_path_dependencies given)
-    : deps_(std::move(given)), gate_(deps_.check_token, deps_.gate, deps_.last_seen_state),
+    : deps_(std::move(given)), gate_(std::bind_front(&key_fast_path::check_without_lock, this),
+                                     deps_.gate, deps_.last_seen_state),
       config_(deps_.config) {}
 
 gate& key_fast_path::current_gate() {
@@ -31,6 +32,21 @@ gate& key_fast_path::current_gate() {
       gate_.forget_verdicts();
     }
   return gate_;
+}
+
+result<token_facts> key_fast_path::check_without_lock(std::string_view token, std::int64_t now) {
+  while (true) {
+    const auto token_keys = token_keys_seen_;
+    auto facts = [&] {
+      mutex_.unlock();
+      const std::unique_ptr<std::mutex, void (*)(std::mutex*)> relock(
+          &mutex_, [](std::mutex* held) { held->lock(); });
+      return deps_.check_token(token, now);
+    }();
+    current_gate();
+    if (token_keys == token_keys_seen_) // Otherwise the token's key may have been taken away.
+      return facts;
+  }
 }
 
 std::string key_fast_path::host_of(const key_caller& caller, std::int64_t now) const {

@@ -30,7 +30,7 @@ namespace custos::keyprovider {
 struct key_fast_path_dependencies {
   std::shared_ptr<const config_cell> config;
   clock_source now;
-  token_check check_token;
+  token_check check_token; ///< Several threads may call it at once.
   /// What this node has seen of hosts since their tokens were made. May be empty.
   host_observation_source last_seen_state;
   /// Changes whenever a key that tokens are verified with was taken away: the gate then forgets the
@@ -133,6 +133,9 @@ private:
   bool serve(const Call& call, const char* action, const key_done& done, Find find,
              Release release);
   gate& current_gate();
+  /// Verifies a token for the gate. The caller holds mutex_, which is released in the meantime so
+  /// that other calls need not wait.
+  result<token_facts> check_without_lock(std::string_view token, std::int64_t now);
   /// A JWE of the key to whom the gate let pass.
   result<std::string> jwe_for(const grant& who, const crypto::secret_bytes& key, std::int64_t now) {
     return recipients_.encrypt(who.transport_key, who.transport_key_id, key.reveal_secret(), now);

@@ -52,7 +52,10 @@ protected:
       ++token_checks;
       if (token != "good")
         return make_error(errc::token_invalid, "the signature does not hold");
-      return facts;
+      const auto verified = facts;
+      if (const auto meanwhile = std::exchange(during_token_check, nullptr))
+        meanwhile();
+      return verified;
     };
     given.token_keys_generation = [this] { return token_keys_generation; };
     given.write_audit = [this](audit_record record, std::function<void(bool)> done) {
@@ -146,6 +149,7 @@ protected:
   int fast_path_records = 0; ///< of calls that the fast path served
   std::shared_ptr<key_fast_path> fast_path;
   std::uint64_t token_keys_generation = 0;
+  std::function<void()> during_token_check; ///< It runs once.
   test::key_server_ptr server;
   test::audit_state_ptr audit;
   audit_api audit_actor;

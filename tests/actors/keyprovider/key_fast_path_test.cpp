@@ -130,6 +130,25 @@ TEST_F(key_fast_path_test, asks_every_step_of_the_gate) {
   expect_refused(served_inline(generate_call()), "gate-token");
 }
 
+TEST_F(key_fast_path_test, other_calls_are_served_while_a_token_is_verified) {
+  warm_up();
+  ++token_keys_generation;
+  outcome other;
+  during_token_check = [&] { other = served_inline(generate_call()); };
+  EXPECT_TRUE(*served_inline(generate_call()));
+  EXPECT_TRUE(other && *other);
+}
+
+TEST_F(key_fast_path_test, a_token_is_verified_again_if_the_keys_change_meanwhile) {
+  warm_up();
+  ++token_keys_generation;
+  during_token_check = [&] {
+    ++token_keys_generation;
+    facts.expires = start - 1;
+  };
+  expect_refused(served_inline(generate_call()), "gate-token");
+}
+
 TEST_F(key_fast_path_test, a_change_counts_at_once) {
   warm_up();
   ASSERT_TRUE(served_inline(generate_call()).has_value());

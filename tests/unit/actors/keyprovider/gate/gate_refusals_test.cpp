@@ -181,10 +181,8 @@ class gate_refusals : public ::testing::Test {
 protected:
   gate make_gate(const scene& s) {
     keys = {{s.ours.kid, s.ours.key, "ES256"}};
-    return gate(
-        tokens_of(std::string(issuer),
-                  [this](std::int64_t) { return std::span<const jose::trusted_key>(keys); }),
-        {}, [&s](const std::string&) { return s.sight; });
+    return gate(tokens_of(std::string(issuer), [this](std::int64_t) { return keys; }), {},
+                [&s](const std::string&) { return s.sight; });
   }
   static key_caller caller(const scene& s) {
     return {s.token.value_or(s.made()), s.connection ? s.connection.spki_der() : bytes{},

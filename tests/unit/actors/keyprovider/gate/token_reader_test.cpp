@@ -34,7 +34,7 @@ protected:
   token_check check() {
     return tokens_of("https://trust.example", [this](std::int64_t at) {
       asked_at = at;
-      return std::span<const jose::trusted_key>(keys);
+      return keys;
     });
   }
   std::string token() {
