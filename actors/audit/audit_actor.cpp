@@ -4,6 +4,7 @@
 #include "actors/audit/strangers.hpp"
 #include "messages/caf_error.hpp"
 
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -77,6 +78,8 @@ public:
           if (t.id == soon_tick)
             return delayed_send(this, clock().now() < rush_until_ ? patience_in_a_rush : patience,
                                 tick{});
+          // If the processors are busy, waiting calls run first and then share this sync.
+          std::this_thread::yield();
           tick_sent_ = true; // what is read now is flushed now
           read_inbox();
           flush();

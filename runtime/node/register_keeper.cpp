@@ -2,6 +2,7 @@
 
 #include "actors/keyprovider/register/register_listing.hpp"
 #include "cluster/store/register_place.hpp"
+#include "messages/protocol/keyprovider/register/entry_batch.hpp"
 #include "runtime/program/log.hpp"
 
 #include <future>
@@ -43,7 +44,8 @@ register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
       inbox_(std::make_shared<keyprovider::register_inbox>(register_time_ms)),
       self_(std::move(self)),
       instance_(crypto::hex(crypto::random_bytes(keyprovider::key_id_digits / 2))),
-      sender_(std::make_unique<register_sender>(thread_, table_, std::move(peers), instance_)) {
+      sender_(std::make_unique<register_sender>(thread_, table_, documents_, std::move(peers),
+                                                instance_)) {
   thread_.post([this] {
     if (const auto loaded = load(); !loaded)
       log_error("key_register.read_failed", {{"detail", loaded.failure().message}});
@@ -108,6 +110,7 @@ void register_keeper::work_periodically() {
   take_notes();
   sender_->send_changes();
   save_or_complain();
+  documents_.clear();
   timer_ = thread_.after(register_interval, [this] { work_periodically(); });
 }
 
@@ -164,10 +167,15 @@ void register_keeper::resume_if_member_after(std::chrono::seconds delay) {
 result<void> register_keeper::save() {
   while (saved_ != table_.last_change()) {
     const auto changes = table_.changes_after(saved_, false);
-    rocksdb::write_batch batch;
+    // The store takes keys faster in their order.
+    std::vector<std::pair<std::string, std::size_t>> keys;
+    keys.reserve(changes.entries.size());
     for (const auto* const entry : changes.entries)
-      batch.put(std::string(register_store_prefix) + entry->position(),
-                keyprovider::document_of(*entry));
+      keys.emplace_back(std::string(register_store_prefix).append(entry->position()), keys.size());
+    std::ranges::sort(keys);
+    rocksdb::write_batch batch;
+    for (auto& [key, i] : keys)
+      batch.put(std::move(key), documents_.of(changes.numbers[i], *changes.entries[i]));
     // A sync would compete with the audit log's, for which keys wait. Other nodes have the entries.
     CUSTOS_CHECK(store_->write(batch, rocksdb::durability::buffered));
     saved_ = changes.last;
@@ -228,9 +236,10 @@ void register_keeper::publish(const char* verb, std::size_t entries,
 }
 
 void register_keeper::receive(std::string_view body, const gateway::callback<std::string>& done) {
-  const auto document = json::parsed_object(body);
-  if (!document)
+  auto batch = keyprovider::read_entry_batch(body);
+  if (!batch)
     return done(make_error(errc::malformed, "expected a JSON object with entries of the register"));
+  const auto* const document = &batch->others;
   const auto& leaving = json::object_of(*document, "leaving");
   if (leaving.contains(self_.name))
     note_own_removal(json::is_true(leaving, self_.name));
@@ -242,10 +251,9 @@ void register_keeper::receive(std::string_view body, const gateway::callback<std
   }
   take_notes();
   const auto before = table_.last_change();
-  for (const auto& item : json::array_of(*document, "entries"))
-    if (const auto entry = protocol::decode<register_entry>(json::object_in(item));
-        !is_expired_marker(entry))
-      table_.receive(entry);
+  for (auto& [entry, text] : batch->entries)
+    if (!is_expired_marker(entry) && table_.receive(std::move(entry)))
+      documents_.add(table_.last_change(), text);
   const auto number = [&](const char* name) {
     return static_cast<std::uint64_t>(json::number_of(*document, name));
   };

@@ -70,6 +70,7 @@ private:
 
   // Only the worker's thread uses these, until it has stopped.
   keyprovider::register_table table_;
+  keyprovider::entry_documents documents_;
   std::uint64_t saved_ = 0; ///< The store has the changes up to this one.
   std::uint64_t saved_refusals_ = 0;
   bool has_complained_ = false;

@@ -167,9 +167,12 @@ register_sender::batch_document(const keyprovider::register_table::changes& chan
       {"instance", instance_}, {"through", changes.last}, {"settled", settled}});
   out.back() = ',';
   out += R"("entries":[)";
-  for (const auto* const entry : changes.entries)
-    out.append(out.back() == '[' ? "" : ",").append(keyprovider::document_of(*entry));
-  return out += "]}";
+  constexpr std::size_t usual_entry_bytes = 768;
+  out.reserve(out.size() + changes.entries.size() * usual_entry_bytes);
+  for (std::size_t i = 0; i < changes.entries.size(); ++i)
+    out.append(i == 0 ? "" : ",").append(documents_.of(changes.numbers[i], *changes.entries[i]));
+  out += "]}";
+  return out;
 }
 
 result<void> register_sender::renew_client() {

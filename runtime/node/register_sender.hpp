@@ -2,6 +2,7 @@
 // Sends changes of the register of keys to the other nodes, and asks them for theirs
 // (docs/decisions/0049). Everything runs on the one thread of the worker that it is given.
 
+#include "actors/keyprovider/register/entry_documents.hpp"
 #include "actors/keyprovider/register/register_table.hpp"
 #include "actors/keyprovider/register/relay_marks.hpp"
 #include "adapters/http/http.hpp"
@@ -18,9 +19,11 @@ struct register_peers {
 class register_sender {
 public:
   /// `instance` names this run of the process. Stop the worker before destroying this object.
-  register_sender(worker& thread, const keyprovider::register_table& table, register_peers peers,
+  register_sender(worker& thread, const keyprovider::register_table& table,
+                  keyprovider::entry_documents& documents, register_peers peers,
                   std::string instance)
-      : thread_(thread), table_(table), given_(std::move(peers)), instance_(std::move(instance)) {}
+      : thread_(thread), table_(table), documents_(documents), given_(std::move(peers)),
+        instance_(std::move(instance)) {}
   /// Ends the calls in flight. Their answers are queued at the worker, and never run.
   ~register_sender() { sockets_.stop(); }
 
@@ -91,6 +94,7 @@ private:
   http::io_pool sockets_{1};
   keyprovider::relay_marks received_;
   const keyprovider::register_table& table_;
+  keyprovider::entry_documents& documents_;
   const register_peers given_;
   const std::string instance_;
   std::string certificate_pem_;

@@ -111,6 +111,13 @@ void copy_earlier_label(register_entry& entry, const register_entry& earlier) {
   entry.name = earlier.name;
 }
 
+/// Returns true if a merge with an empty entry would change nothing.
+bool is_normal(const register_entry& e) {
+  return !e.is_forgotten() && e.named_files.size() <= 1 &&
+         std::min({e.opened_ms, e.seen_ms, e.forgotten_ms, e.given_up_ms, e.used_ms, e.named_ms,
+                   e.filed_ms, e.copy_rank}) >= 0;
+}
+
 key_history history_in(const register_entry& entry) {
   return {entry.made_ms, entry.host, entry.opened_ms, entry.host};
 }
@@ -221,25 +228,32 @@ void register_table::apply_late_disk_label(const register_entry& earlier) {
   }
 }
 
-void register_table::receive(const register_entry& entry) {
+bool register_table::receive(register_entry entry) {
   if (!is_key_id(entry.id) || !is_host_name(entry.host))
-    return;
+    return false;
   auto position = entry.position();
   if (weight_ >= limits_.entries_max && !rows_.contains(position))
-    return;
+    return false;
   auto& place = rows_[std::move(position)];
-  auto merged = entry;
-  merge(merged, place.entry);
-  if (merged == place.entry)
-    return;
-  if (place.change == 0)
-    inherit_disk_label(place, merged, false);
-  const bool forgets = place.change != 0 && !place.entry.is_forgotten() && merged.is_forgotten();
-  replace(place, std::move(merged), false);
+  const bool is_new = place.change == 0;
+  const auto before = last_change_;
+  bool is_as_received = is_new && is_normal(entry);
+  if (!is_as_received)
+    merge(entry, place.entry);
+  if (entry == place.entry)
+    return false;
+  if (is_new) {
+    const bool had_label = !entry.kind.empty();
+    inherit_disk_label(place, entry, false);
+    is_as_received = is_as_received && had_label == !entry.kind.empty();
+  }
+  const bool forgets = !is_new && !place.entry.is_forgotten() && entry.is_forgotten();
+  replace(place, std::move(entry), false);
   if (forgets)
-    recompute_history(keys_[entry.id]);
+    recompute_history(keys_[place.entry.id]);
   if (place.entry.kind == "disk" && place.entry.made_ms != 0)
     apply_late_disk_label(place.entry);
+  return is_as_received && last_change_ == before + 1;
 }
 
 std::size_t register_table::forget(std::string_view id, std::string_view host,
@@ -294,7 +308,7 @@ std::size_t register_table::move(const register_move& wanted, std::int64_t now_m
   return moved;
 }
 
-void register_table::replace(row& place, register_entry entry, bool is_local) {
+void register_table::replace(row& place, register_entry&& entry, bool is_local) {
   auto& key = keys_[entry.id];
   if (place.change != 0) {
     count(place.entry, false);
@@ -342,7 +356,7 @@ void register_table::count(const register_entry& entry, bool adds) {
 }
 
 register_table::changes register_table::changes_after(std::uint64_t after, bool only_local) const {
-  changes out{{}, after};
+  changes out{{}, {}, after};
   std::size_t weight = 0;
   for (auto next = by_change_.upper_bound(after);
        next != by_change_.end() && weight < register_batch_weight_max; ++next) {
@@ -350,6 +364,7 @@ register_table::changes register_table::changes_after(std::uint64_t after, bool 
     if (only_local && !next->second->has_local_change)
       continue;
     out.entries.push_back(&next->second->entry);
+    out.numbers.push_back(next->first);
     weight += weight_of(next->second->entry);
   }
   return out;

@@ -41,8 +41,9 @@ public:
 
   /// Records what this node has seen. A limit keeps new entries out and never removes one.
   void add(const register_note& note);
-  /// Merges an entry from another node or from the disk.
-  void receive(const register_entry& entry);
+  /// Merges an entry from another node or from the disk. Returns true if the last change has
+  /// taken it over exactly as it is.
+  bool receive(register_entry entry);
   /// Forgets a key at one host, or at all if `host` is empty. Returns the number of entries.
   std::size_t forget(std::string_view id, std::string_view host, std::int64_t now_ms);
 
@@ -51,6 +52,7 @@ public:
 
   struct changes {
     std::vector<const register_entry*> entries; ///< They are valid until the table changes.
+    std::vector<std::uint64_t> numbers = {};    ///< The change number of each entry.
     std::uint64_t last = 0;                     ///< The next call continues after this number.
   };
   /// Returns the next batch of entries that changed after change number `after`.
@@ -76,7 +78,7 @@ private:
 
   /// Makes the key's history leave out the entries that were forgotten.
   static void recompute_history(known_key& key);
-  void replace(row& place, register_entry entry, bool is_local);
+  void replace(row& place, register_entry&& entry, bool is_local);
   /// Copies the label from an earlier host of the key, so that a moved disk is still listed as one.
   void inherit_disk_label(row& place, register_entry& entry, bool is_local);
   /// Copies a disk's label to the entries that would have inherited it, had it arrived in time.
