@@ -21,6 +21,7 @@ struct get_tpm_identity {
   /// If set, the answer has the endorsement key of this kind, or none unless that has a
   /// certificate.
   std::string ek = {};
+  bool only_if_quick = false; ///< The TPM must not make an RSA key for the answer.
 };
 struct tpm_identity {
   bytes ek_certificate;                ///< as in NV; may be empty
@@ -28,6 +29,7 @@ struct tpm_identity {
   bytes ak_public;                     ///< TPMT_PUBLIC
   std::vector<bytes> ek_intermediates; ///< DER, from the EK's issuer upwards; may be empty
   bytes ak_name;                       ///< Name of the attestation key (TPM 2.0 Part 1, 16)
+  bool is_ek_slow = false; ///< The endorsement key was left out because of only_if_quick.
 };
 struct activate_credential {
   bytes credential_blob;

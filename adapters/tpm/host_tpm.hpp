@@ -120,6 +120,8 @@ public:
   /// TPMT_PUBLIC of the endorsement key made from the template that belongs to the certificate: the
   /// TPM maker's own from NV where there is one, else the profile's (annex B).
   result<bytes> ek_public();
+  /// Returns whether ek_public() would have to make an RSA key, which takes some TPMs minutes.
+  result<bool> is_ek_slow();
   /// Makes later calls use another endorsement key than the one that `open` was asked for.
   void choose_ek(ek_kind kind);
   /// Returns the kind of endorsement key that is in use, which is never `automatic`.

@@ -215,6 +215,15 @@ result<bytes> host_tpm::ek_public() {
   return marshal<TPMT_PUBLIC>(Tss2_MU_TPMT_PUBLIC_Marshal, ek.area.publicArea);
 }
 
+result<bool> host_tpm::is_ek_slow() {
+  CUSTOS_TRY(const auto* const slot, impl_->existing_slot(impl_->wanted_ek));
+  if (ek_template(*slot).publicArea.type != TPM2_ALG_RSA ||
+      impl_->made_eks.contains(slot->certificate))
+    return false;
+  CUSTOS_TRY(const auto persistent, impl_->persistent_ek(*slot));
+  return !persistent;
+}
+
 void host_tpm::choose_ek(ek_kind kind) {
   impl_->wanted_ek = kind;
 }

@@ -44,13 +44,15 @@ result<bj::object> present_tpm(session& s, const std::string& host) {
     if (const auto text = text_in(tpm, name))
       out[name] = *text;
   const auto keys = path + "/endorsement-keys";
-  CUSTOS_TRY(const auto list, s.ask("GET", keys));
+  const auto used = read_used_key(s, host);
+  CUSTOS_TRY(const auto ids, listed_key_ids(s, host, used));
   bj::array endorsement_keys;
-  for (const auto& one : list.is_array() ? list.get_array() : bj::array())
-    if (const auto id = text_in(one, "key"))
-      endorsement_keys.emplace_back(key_of(s, keys, *id));
+  for (const auto& id : ids)
+    endorsement_keys.emplace_back(key_of(s, keys, id));
+  if (used && endorsement_keys.empty())
+    endorsement_keys.emplace_back(used->digest);
   out["endorsement_keys"] = std::move(endorsement_keys);
-  if (const auto used = read_used_key(s, host))
+  if (used)
     out["key_to_bind"] = used->digest;
   return out;
 }

@@ -19,16 +19,32 @@ result<untrusted_tpm> read_used_key(session& s, const std::string& host) {
   return untrusted_tpm{key.public_pem(), crypto::hex(crypto::sha256(key.spki_der())), "unknown"};
 }
 
+result<std::vector<std::string>> listed_key_ids(session& s, const std::string& host,
+                                                const result<untrusted_tpm>& used) {
+  bool skips_rsa = false;
+  if (used) {
+    CUSTOS_TRY(const auto key, crypto::public_key_from_pem(as_bytes(used->public_key)));
+    skips_rsa = key.type() != crypto::key_type::rsa;
+  }
+  CUSTOS_TRY(const auto list, s.ask("GET", tpm_path_of(host) + "/endorsement-keys"));
+  std::vector<std::string> out;
+  for (const auto& one : list.is_array() ? list.get_array() : bj::array())
+    if (auto id = text_in(one, "key"); id && !(skips_rsa && *id == "rsa-2048"))
+      out.push_back(*std::move(id));
+  return out;
+}
+
 namespace {
 
 /// Returns the RSA-2048 and P-256 keys of a host's TPM, beginning with the certified ones.
-result<std::vector<untrusted_tpm>> read_listed_keys(session& s, const std::string& host) {
+result<std::vector<untrusted_tpm>> read_listed_keys(session& s, const std::string& host,
+                                                    const result<untrusted_tpm>& used) {
   const auto keys = tpm_path_of(host) + "/endorsement-keys";
-  CUSTOS_TRY(const auto list, s.ask("GET", keys));
+  CUSTOS_TRY(const auto ids, listed_key_ids(s, host, used));
   std::vector<untrusted_tpm> certified;
   std::vector<untrusted_tpm> bare;
-  for (const auto& one : list.is_array() ? list.get_array() : bj::array()) {
-    CUSTOS_TRY(const auto ek, s.ask("GET", keys + "/" + segment(text_in(one, "key").value_or(""))));
+  for (const auto& id : ids) {
+    CUSTOS_TRY(const auto ek, s.ask("GET", keys + "/" + segment(id)));
     CUSTOS_TRY(const auto key,
                crypto::public_key_from_pem(as_bytes(text_in(ek, "public_key").value_or(""))));
     const auto certificate =
@@ -48,9 +64,9 @@ result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host) {
   if (!record && record.failure().code != errc::not_found)
     return record.failure();
   const auto bound = record ? text_in(*record, "ek_spki_sha256") : std::nullopt;
-  CUSTOS_TRY(const auto listed, read_listed_keys(s, host));
   // The host prints the fingerprint of the key that it uses, which the list may lack.
   const auto used = read_used_key(s, host);
+  CUSTOS_TRY(const auto listed, read_listed_keys(s, host, used));
   const auto same =
       std::ranges::find(listed, used ? used->digest : bound.value_or(""), &untrusted_tpm::digest);
   if (!used && listed.empty())

@@ -22,6 +22,11 @@ result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host);
 /// coordinators.
 result<untrusted_tpm> read_used_key(session& s, const std::string& host);
 
+/// Returns the ids of the keys that a host's TPM lists. RSA is left out if `used` is another kind
+/// of key, because the TPM might take minutes to make it.
+result<std::vector<std::string>> listed_key_ids(session& s, const std::string& host,
+                                                const result<untrusted_tpm>& used);
+
 /// Returns the name under which trust_one_tpm() lists a key.
 std::string listed_name_of(const std::string& host, const std::string& digest);
 

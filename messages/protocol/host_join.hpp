@@ -40,8 +40,9 @@ BOOST_DESCRIBE_STRUCT(shown_key, (), (kind, ek_public, proof))
 struct shown_tpm {
   std::vector<shown_key> keys; ///< The agent attests with the first one.
   std::string ak_name;
+  bool has_slow_keys = false; ///< Further keys were left out, because the TPM has to make them.
 };
-BOOST_DESCRIBE_STRUCT(shown_tpm, (), (keys, ak_name))
+BOOST_DESCRIBE_STRUCT(shown_tpm, (), (keys, ak_name, has_slow_keys))
 
 struct key_challenge {
   std::string credential_blob, encrypted_secret;

@@ -126,7 +126,7 @@ private:
 
   /// Fails unless the TPM has proved the key that the agent attests with.
   async<protocol::shown_tpm> prove_tpm() {
-    CUSTOS_CO_TRY(auto out, co_await show_tpm(self_.calls, self_.tpm));
+    CUSTOS_CO_TRY(auto out, co_await show_tpm(self_.calls, self_.tpm, false));
     for (auto& key : out.keys) {
       const auto proof = co_await prove_key(key, out.ak_name);
       if (proof)

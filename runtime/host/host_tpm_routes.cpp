@@ -83,11 +83,15 @@ void host_tpm_routes::add_to(gateway::router& routes) {
                 : http::problem(ek.failure());
     });
   });
-  add("GET", "/proofs", [this](const gateway::routed_request&, const http::responder& respond) {
-    start(show_tpm(calls_, tpm_),
-          gateway::answer_with<protocol::shown_tpm>(
-              respond, [](const protocol::shown_tpm& shown) { return protocol::encode(shown); }));
-  });
+  const auto show = [this](bool makes_slow_keys) {
+    return [this, makes_slow_keys](const gateway::routed_request&, const http::responder& respond) {
+      start(show_tpm(calls_, tpm_, makes_slow_keys),
+            gateway::answer_with<protocol::shown_tpm>(
+                respond, [](const protocol::shown_tpm& shown) { return protocol::encode(shown); }));
+    };
+  };
+  add("GET", "/proofs", show(false));
+  add("GET", "/proofs/all", show(true));
   // This proof is for no certificate, so it cannot be used in a join.
   add("POST", "/proofs", [this](const gateway::routed_request& r, const http::responder& respond) {
     const auto challenge = protocol::decode<protocol::key_challenge>(

@@ -17,17 +17,20 @@ async<Answer> ask_tpm(bridge& calls, const managed_tpm_api& tpm, const Message& 
 
 } // namespace
 
-async<protocol::shown_tpm> show_tpm(bridge& calls, managed_tpm_api tpm) {
+async<protocol::shown_tpm> show_tpm(bridge& calls, managed_tpm_api tpm, bool makes_slow_keys) {
   get_tpm_identity wanted;
   CUSTOS_CO_TRY(const auto own, co_await ask_tpm<tpm_identity>(calls, tpm, wanted));
   protocol::shown_tpm out;
   out.ak_name = crypto::base64url(own.ak_name);
   out.keys.push_back({"", crypto::base64url(own.ek_public)});
   static constexpr std::array kinds{"rsa-2048", "ecc-p256", "ecc-p384", "rsa-3072"};
+  wanted.only_if_quick = !makes_slow_keys;
   for (const auto* const kind : kinds) {
     wanted.ek = kind;
     const auto other = co_await ask_tpm<tpm_identity>(calls, tpm, wanted);
-    if (!other)
+    if (other ? other->is_ek_slow : other.failure().code == errc::timeout)
+      out.has_slow_keys = true;
+    else if (!other)
       log_warning("host.ek_not_shown", {{"ek", kind}, {"detail", other.failure().message}});
     else if (!other->ek_public.empty() && other->ek_public != own.ek_public)
       out.keys.push_back({kind, crypto::base64url(other->ek_public)});

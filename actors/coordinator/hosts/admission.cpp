@@ -23,10 +23,14 @@ namespace {
 
 constexpr std::size_t admissions_at_once_max = 64;
 constexpr std::size_t host_tpm_answer_bytes_max = 1U << 20U;
+/// If a TPM needs longer to make its keys, the next round finds them made.
+constexpr std::chrono::seconds slow_keys_time{75};
 
-async<bj::object> read_host_tpm(const rooms& in, task_ptr run, member host, std::string path) {
+async<bj::object> read_host_tpm(const rooms& in, task_ptr run, member host, std::string path,
+                                std::chrono::milliseconds extra_time = {}) {
   http::call get("GET", "/host/v1/tpm" + path);
-  const auto body = co_await in.calls.any(run, std::vector<member>(1, host), std::move(get));
+  const auto body =
+      co_await in.calls.any(run, std::vector<member>(1, host), std::move(get), extra_time);
   if (!body)
     co_return body.failure();
   CUSTOS_CO_TRY(auto answer, json::parse_any(*body, host_tpm_answer_bytes_max));
@@ -57,8 +61,10 @@ async<proved_tpm> reported_tpm(const rooms& in, task_ptr run, member host) {
   co_return out;
 }
 
-async<proved_tpm> challenge_member(const rooms& in, member host) {
-  CUSTOS_CO_TRY(const auto document, co_await read_host_tpm(in, nullptr, host, "/proofs"));
+async<proved_tpm> challenge_member(const rooms& in, member host, bool with_slow_keys = false) {
+  auto asked = with_slow_keys ? read_host_tpm(in, nullptr, host, "/proofs/all", slow_keys_time)
+                              : read_host_tpm(in, nullptr, host, "/proofs");
+  CUSTOS_CO_TRY(const auto document, co_await std::move(asked));
   auto shown = protocol::decode<protocol::shown_tpm>(document);
   shown.keys.resize(std::min(shown.keys.size(), tpm_keys_max));
   const auto secret = crypto::random_secret(sizeof(crypto::sha256_digest));
@@ -94,11 +100,19 @@ async<> end_removals(const cluster_nodes& nodes, const std::vector<member>& host
 
 /// Returns false if the host should be asked again later, because it is away or has an old agent.
 later<bool> record_keys_of(const rooms& in, cluster_nodes nodes, member host) {
-  const auto tpm = co_await challenge_member(in, host);
-  if (!tpm || tpm->keys.size() == 1)
+  auto tpm = co_await challenge_member(in, host);
+  if (!tpm || (tpm->keys.size() == 1 && !tpm->has_slow_keys))
     co_return tpm.ok();
-  const auto known = co_await read_host_objects(nodes, host.id);
-  if (!known || !known->is_bound_to(*tpm) || known->bound().removed)
+  auto known = co_await read_host_objects(nodes, host.id);
+  const auto is_bound = [&] {
+    return tpm && known && known->is_bound_to(*tpm) && !known->bound().removed;
+  };
+  // Slow work on another TPM would delay the `replace-tpm` that it is waiting for.
+  if (is_bound() && tpm->has_slow_keys) {
+    tpm = co_await challenge_member(in, host, true);
+    known = co_await read_host_objects(nodes, host.id);
+  }
+  if (!is_bound() || tpm->has_slow_keys)
     co_return false;
   const auto written = co_await nodes.write_all(plan_admission(*known, *tpm, false));
   in.audit(
@@ -263,11 +277,17 @@ later<void> record_further_keys(const rooms& in, std::string cluster,
       !is_upgraded || !*is_upgraded)
     co_return;
   std::vector<member> hosts;
+  std::vector<std::string> bindings; // A host with a new TPM has to be asked again.
   list_order order{{}, "hosts"};
   order.each = [&](const kept_object& one) {
-    if (one.document.find(R"("other_keys":)") == std::string::npos && !asked.contains(one.name))
-      if (auto host = trusted_host(*in.known, one.name))
+    if (one.document.find(R"("other_keys":)") != std::string::npos)
+      return true;
+    auto binding = crypto::base64url(crypto::sha256(as_bytes(one.name + " " + one.document)));
+    if (!asked.contains(binding))
+      if (auto host = trusted_host(*in.known, one.name)) {
         hosts.push_back(*std::move(host));
+        bindings.push_back(std::move(binding));
+      }
     return true;
   };
   if (const auto listed = co_await nodes->list(std::move(order)); !listed)
@@ -279,7 +299,7 @@ later<void> record_further_keys(const rooms& in, std::string cluster,
     const auto answered = co_await together(std::move(batch));
     for (std::size_t i = 0; i < answered.size(); ++i)
       if (answered[i])
-        asked.insert(hosts[first + i].id);
+        asked.insert(bindings[first + i]);
   }
 }
 

@@ -95,7 +95,8 @@ void add_tpm(host_binding& binding, const host_objects& of, const proved_tpm& tp
     binding.ek_spki_sha256 = digest_of_proved_key(tpm.keys.front());
   if (pins_ak && !tpm.ak_name.empty())
     binding.ak_name = crypto::from_hex(tpm.ak_name).value();
-  if (!of.has_identities)
+  // record_further_keys() completes only those bindings that have no further key yet.
+  if (!of.has_identities || tpm.has_slow_keys)
     return;
   auto& others = binding.other_keys;
   for (const auto& one : tpm.keys)

@@ -47,7 +47,7 @@ result<proved_tpm> check_tpm_proofs(byte_view key, const claimant& who,
   if (shown.keys.empty() || shown.keys.size() > tpm_keys_max || shown.keys.front().proof.empty())
     return refusal;
   CUSTOS_TRY(const auto ak_name, crypto::from_base64url(shown.ak_name));
-  proved_tpm out{{}, crypto::hex(ak_name)};
+  proved_tpm out{{}, crypto::hex(ak_name), shown.has_slow_keys};
   for (const auto& one : shown.keys) {
     if (one.proof.empty())
       continue;

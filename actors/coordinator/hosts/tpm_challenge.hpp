@@ -33,6 +33,7 @@ struct proved_tpm {
   std::vector<std::string>
       keys; ///< The digests of its endorsement keys. It attests with the first.
   std::string ak_name;
+  bool has_slow_keys = false; ///< As in shown_tpm.
 };
 
 /// Returns the keys that have a proof. Fails if a proof is wrong, or the first key has none.

@@ -95,6 +95,11 @@ private:
     CUSTOS_TRY(auto credentials, d->read_ek_credentials());
     if (!g.ek.empty() && credentials.certificate.empty())
       return out;
+    if (g.only_if_quick) {
+      CUSTOS_TRY(out.is_ek_slow, d->is_ek_slow());
+      if (out.is_ek_slow)
+        return out;
+    }
     if (credentials.is_second_choice && g.ek.empty() && options_.say)
       options_.say("host.ek_second_choice",
                    "the TPM's endorsement hierarchy has a password, so an endorsement key is used "
