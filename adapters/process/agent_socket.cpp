@@ -28,14 +28,6 @@ bool send_all(int fd, byte_view rest) {
   return true;
 }
 
-/// Returns whether this process runs as root or as the agent's user, whom the agent never refuses.
-bool is_always_allowed(int fd) {
-  ucred agent{};
-  socklen_t size = sizeof agent;
-  return ::geteuid() == 0 || (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &agent, &size) == 0 &&
-                              agent.uid == ::geteuid());
-}
-
 result<files::descriptor> connect_to_agent(const std::string& path, unsigned timeout_s) {
   sockaddr_un where{};
   where.sun_family = AF_UNIX;
@@ -82,13 +74,10 @@ result<crypto::secret_bytes> exchange_lines(const files::descriptor& socket, byt
     if (answer.reveal_secret()[size - 1] == '\n')
       break;
   }
-  if (size == 0 && is_always_allowed(socket.get()))
+  if (size == 0)
     return make_error(
         errc::unavailable,
         "the host agent closed the connection without an answer; check `custos-host status`");
-  if (size == 0)
-    return make_error(errc::forbidden,
-                      "the host agent closed the connection: this user is not allowed");
   answer.shrink(size);
   return answer;
 }

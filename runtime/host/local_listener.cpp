@@ -100,17 +100,20 @@ struct local_listener::impl : std::enable_shared_from_this<impl> {
     local_peer who;
     if (!read_peer(peer.native_handle(), who))
       return log_warning("local.refused", {{"detail", "the kernel does not say who it is"}});
-    if (!options.welcome(who))
-      return warn("local.refused", who);
+    // It fits into any socket buffer, or is not that important.
+    const auto answer = [&peer](const std::string& text) {
+      static_cast<void>(
+          ::send(peer.native_handle(), text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL));
+    };
+    if (!options.welcome(who)) {
+      warn("local.refused", who);
+      return answer(options.refusal_answer);
+    }
     const auto known = users.find(who.uid);
     if ((known != users.end() && known->second >= options.per_user_max) ||
         total >= options.connections_max) {
       warn("local.overloaded", who);
-      // It fits into any socket buffer, or is not that important.
-      const auto& text = options.overload_answer;
-      static_cast<void>(
-          ::send(peer.native_handle(), text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL));
-      return;
+      return answer(options.overload_answer);
     }
     ++users[who.uid];
     ++total;

@@ -34,6 +34,7 @@ struct local_listener_options {
   std::size_t connections_max = local_connections_max;
   std::size_t per_user_max = local_connections_per_user_max;
   std::string overload_answer; ///< what a user who has all of their places is told
+  std::string refusal_answer;  ///< The answer to a user who is not welcome.
 };
 
 class local_listener {

@@ -152,6 +152,10 @@ listen_for_consumers(http::io_pool& pool, local_socket_options options, local_ha
   l.per_user_max = options.per_user_max;
   l.overload_answer =
       error_text(make_error(errc::overloaded, "too many connections to the agent at once")) + "\n";
+  l.refusal_answer =
+      error_text(make_error(errc::forbidden, "this user is not allowed to use the host agent; add "
+                                             "the user to its allowed-uids or allowed-gids")) +
+      "\n";
   l.welcome = [options](const local_peer& who) { return is_allowed(options, who); };
   return local_listener::listen(
       pool, std::move(l),

@@ -284,8 +284,11 @@ async<reply> rename_member(const rooms& in, call& c, const std::string& to,
     CUSTOS_CO_CHECK(co_await rename_host(std::move(nodes), c.at("member"), to, rules));
     co_await await_followers(in, in.known->members(cluster));
   }
-  if (host.id != to)
-    CUSTOS_CO_CHECK(rename_entry(*in.known, host, to));
+  if (auto entered = host.id == to ? result<void>() : rename_entry(*in.known, host, to); !entered) {
+    entered.failure().message += ". The servers already know the host as " + to +
+                                 ", but the inventory does not. Repeat the command";
+    co_return entered.failure();
+  }
   CUSTOS_CO_TRY(const auto entry, trusted_host(*in.known, to));
   const std::vector<member> alone(1, entry);
   http::call put("PUT", "/host/v1/name", bj::serialize(bj::object{{"name", to}}));

@@ -78,6 +78,33 @@ class TransitApi(unittest.TestCase):
         self.assertEqual([self.ok("decrypt/k", ciphertext=one)["plaintext"] for one in sealed], values)
         self.assertEqual(self.call("encrypt/k", plaintext=b64(bytes(256 * 1024 + 1)))[0], 413)
 
+    def test_a_stop_finishes_the_calls_in_flight(self):
+        node, service = self.stack.children["n1"], self.stack.children["transit"]
+
+        def node_has_unread_call():
+            return any(line.split()[0] != "0" for line in self.stack.run(
+                "ss", "-Htn", "state", "established", f"sport = :{self.stack.nodes['n1']['port']}"
+            ).stdout.splitlines())
+
+        def takes_no_call():
+            try:
+                return not self.call("keys/none", token="wrong")
+            except (OSError, http.client.HTTPException):
+                return True
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            node.send_signal(signal.SIGSTOP)
+            try:
+                sealing = threads.submit(self.ok, "encrypt/k", plaintext=b64(b"value"))
+                wait_for("the call reaches the node", node_has_unread_call)
+                service.terminate()
+                wait_for("the service is stopping", takes_no_call)
+            finally:
+                node.send_signal(signal.SIGCONT)
+        self.assertEqual(self.stack.wait_end("transit"), 0)
+        self.start()
+        self.assertEqual(self.ok("decrypt/k", ciphertext=sealing.result()["ciphertext"])["plaintext"],
+                         b64(b"value"))
+
     def test_a_ciphertext_needs_its_program_key_name_and_context(self):
         made = self.ok("datakey/plaintext/k", context="YQ==", bits=512)
         self.assertEqual(len(base64.b64decode(made["plaintext"])), 64)
