@@ -193,7 +193,8 @@ async<attestation_granted> agent_core::prove_boot() {
 async<attestation_granted> agent_core::send_evidence(const evidence& e) {
   for (auto form = forms_.shortest_for(e);; form = *longer_than(form)) {
     CUSTOS_CO_TRY(auto body, body_of(e, form));
-    auto answer = co_await ask_attester(path_of(form), std::move(body), evidence_patience);
+    const auto wait = patience_with_evidence(body.size());
+    auto answer = co_await ask_attester(path_of(form), std::move(body), wait);
     if (answer && answer->response && answer->response->status == 404 && longer_than(form))
       continue;
     auto granted = read_answer(std::move(answer), gateway::decode_attestation_granted);

@@ -75,10 +75,13 @@ public:
   async<key_service_answer> call_service(call_key_service call);
 
 private:
-  /// A silent node gets this long before the next one is asked as well. Evidence may be long, and
-  /// all of it is judged wherever it goes.
+  /// A silent node gets this long before the next one is asked as well.
   static constexpr std::chrono::milliseconds patience{300};
-  static constexpr std::chrono::milliseconds evidence_patience{2000};
+  /// Returns the same for evidence. It may be long, and all of it is judged wherever it goes.
+  static std::chrono::milliseconds patience_with_evidence(std::size_t size) {
+    constexpr std::size_t ms_min = 600, ms_max = 2000, bytes_per_ms = 1024;
+    return std::chrono::milliseconds(std::min(ms_min + size / bytes_per_ms, ms_max));
+  }
 
   [[nodiscard]] const std::vector<used_service>& attesters() const {
     return applied_.services.attestation;

@@ -125,6 +125,13 @@ class Config:
                 not self.is_quarantined(name, tpm) and
                 tpm not in self.denials and (MAKER in self.trusted or tpm in self.trusted))
 
+    def shuts_out(self, machine):
+        """Returns whether a node refuses the machine for good, even if it knows that it may be behind."""
+        name = self.name_of(machine.tpm)
+        return (any(self.is_quarantined(one, machine.tpm) for one in (name, machine.called)) or
+                machine.tpm in self.denials or any(
+                    self.hosts[one].is_removed for one in (name, machine.called) if one in self.hosts))
+
     def images_for(self, machine):
         """Returns the images under which the machine can attest. Approvals of different parts combine."""
         if not self.admits_tpm(machine.tpm) or self.settings.get("disabled"):
@@ -227,8 +234,14 @@ class Model:
                 machine.disk not in self.stripped and
                 machine.called in (name, *self.config.hosts[name].former_names[-1:]))
 
-    def _answer(self, machine, question):
-        answer = agreed(question(config) for config in (self.config, self.stale) if config)
+    def _answer(self, machine, question, key=None):
+        """A stale node may still grant what it has granted. It cannot keep a host from what the others grant,
+        unless it knows of a quarantine, a denial or a revocation."""
+        answer = question(self.config)
+        if self.stale and (not answer or self.stale.shuts_out(machine) or key in self.stale.revoked):
+            answer = agreed((answer, question(self.stale)))
+        elif self.stale and question(self.stale) is None:
+            answer = None
         return None if answer and not self.is_set_up(machine) else answer
 
     def may_attest(self, machine):
@@ -241,7 +254,7 @@ class Model:
         return self.keys.get(name) or self.volumes[name]
 
     def may_open(self, machine, key):
-        return self._answer(machine, lambda config: config.may_open(machine, key, self.key_of(key)))
+        return self._answer(machine, lambda config: config.may_open(machine, key, self.key_of(key)), key)
 
     def _change_holders(self, change):
         for name, key in (*self.keys.items(), *self.volumes.items()):
