@@ -1,29 +1,34 @@
 #!/usr/bin/env python3
-"""Compares the processor time that nodes spend on `generate`, `decrypt` and renewals with that of another
-build. Both builds are under load at the same time, so that changes in the machine's speed affect both
-alike."""
+"""Compares the processor time that nodes spend on new keys, existing keys, renewals and boots with that of
+another build. Both builds are under load at the same time, so that changes in the machine's speed affect both
+alike. Many hosts ask, so that the register records every key."""
 
 import argparse
 import concurrent.futures
 import pathlib
 import statistics
 import sys
+import typing
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "tests" / "system"))
-from comparison.keys import CALLS, CONNECTIONS
+from comparison.keys import CONNECTIONS
 from comparison.site import open_site
-from key_cluster import KeyCluster
+from key_cluster import PROVIDER, KeyCluster
 from load_client import LoadClient, Result, median, server_us
 from yardsticks.etcd import Etcd
 
-RENEWAL = "renewal"
+# Each has a mix of custos-load, and its options.
+CALLS: dict[str, tuple[str, dict[str, typing.Any]]] = {
+    "renewal": ("attest", {}),
+    "boot": ("reboot-storm", {"again": True, "provider": PROVIDER}),
+    "decrypt": ("keys", {"decrypt": 100, "provider": PROVIDER}),
+    "generate": ("keys", {"decrypt": 0, "provider": PROVIDER})}
 
 
 def measure(client: LoadClient, nodes: KeyCluster, call: str, seconds: float) -> Result:
-    if call == RENEWAL:
-        return client.run("attest", seconds, closed=True, fleet=nodes.folder / "fleet", **nodes.servers())
-    return client.run("get", seconds, closed=True, connections=CONNECTIONS, **nodes.request(call))
+    mix, options = CALLS[call]
+    return client.run(mix, seconds, closed=True, fleet=nodes.folder / "fleet", **nodes.servers(), **options)
 
 
 def move_to_etcd(nodes: KeyCluster, etcd: Etcd) -> None:
@@ -44,6 +49,7 @@ def main() -> None:
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=1,
                         help="only three nodes copy their audit logs")
     parser.add_argument("--etcd", action="store_true", help="this build's nodes keep their log in etcd")
+    parser.add_argument("--only", nargs="+", choices=CALLS)
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--seconds", type=float, default=2)
     a = parser.parse_args()
@@ -57,7 +63,7 @@ def main() -> None:
         for nodes in clusters:
             site.load.prepare(nodes.folder / "fleet", "renewing", CONNECTIONS, "p256")
             nodes.trust("renewing", nodes.folder / "fleet")
-        for call in (*CALLS, RENEWAL):
+        for call in a.only or CALLS:
             now: list[Result] = []
             earlier: list[Result] = []
             for _ in range(a.rounds):

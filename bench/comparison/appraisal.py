@@ -6,10 +6,11 @@ import subprocess
 
 from load_client import LoadFailed, alternate, median
 
-from .keys import NEAR_FLOOR
 from .measurement import Figures, Measurement
 from .site import Site
+from .table import at_most
 
+NEAR_FLOOR = at_most(1.25)
 NEW_LOG = "appraisal of a new boot log of about 100 events, one core"
 FIRST_CONTACT = "the same with a new attestation key, and the token"
 BENCHMARKS = ("appraise_new_log", "floor_of_appraisal", "grant_new_key", "floor_of_first_grant")

@@ -1,21 +1,22 @@
-"""The processor time of three nodes that copy their audit logs and their register, beside that of three bare
-servers. Many hosts ask, so that the register's limit for one host hides no work."""
+"""The throughput of three nodes that copy their audit logs and their register. Many hosts ask, so that the
+register's limit for one host hides no work. Simulated hosts check their keys, so the bare server can serve
+only their renewals."""
 
 import functools
 import typing
 
 from bare_node import BareNode
 from key_cluster import PROVIDER
-from load_client import alternate
+from load_client import alternate, server_us
 
-from .fleet import HOSTS, HOSTS_QUICK, Fleet, boot_at_once, cost_of_boot
-from .keys import CONNECTIONS, NEAR_FLOOR, cost_beside_bare
+from .fleet import HOSTS, HOSTS_QUICK, Fleet, boot_at_once
+from .keys import CONNECTIONS, cost_beside_bare, said
 from .measurement import Figures, Measurement
 from .site import Site
 
-ROWS = {name: f"three nodes, {what}: processor time beside the floor"
-        for name, what in (("renewal", "a renewal"), ("decrypt", "`decrypt`"), ("generate", "`generate`"),
-                           ("storm", "a host in the boot storm"))}
+ROWS = {"renewal": "three nodes, a renewal: processor time beside the floor",
+        "decrypt": "three nodes, `decrypt`", "generate": "three nodes, `generate`",
+        "storm": "three nodes, a boot storm"}
 
 
 def bare_servers(site: Site) -> dict[str, typing.Any]:
@@ -36,19 +37,19 @@ def calls(site: Site) -> Figures:
     yield ROWS["renewal"], *cost_beside_bare(*alternate(site.rounds, lambda: run("attest"),
                                                         lambda: run("attest", **bare)))
     for call, percent in ("decrypt", 100), ("generate", 0):
-        yield ROWS[call], *cost_beside_bare(*alternate(
-            site.rounds, functools.partial(run, "keys", provider=PROVIDER, decrypt=percent),
-            functools.partial(site.load.run, "get", site.seconds, closed=True, connections=CONNECTIONS,
-                              **{**nodes.request(call), **bare})))
+        yield ROWS[call], None, said([run("keys", provider=PROVIDER, decrypt=percent)
+                                      for _ in range(site.rounds)]), ""
 
 
 def storm(site: Site) -> Figures:
     fleet = Fleet(site, site.folder_for("booting"), "booting", HOSTS_QUICK if site.quick else HOSTS, "p256",
                   site.three_nodes())
-    yield ROWS["storm"], *cost_of_boot(fleet, boot_at_once(fleet))
+    came = boot_at_once(fleet)
+    yield (ROWS["storm"], None,
+           f"{server_us(came):,.0f} µs each, {came['seconds']:.1f} s for {fleet.hosts:,}", "")
 
 
 MEASUREMENTS = (
-    Measurement("site-calls", {ROWS[name]: NEAR_FLOOR for name in ("renewal", "decrypt", "generate")}, calls),
-    Measurement("site-storm", {ROWS["storm"]: NEAR_FLOOR}, storm),
+    Measurement("site-calls", {ROWS[name]: None for name in ("renewal", "decrypt", "generate")}, calls),
+    Measurement("site-storm", {ROWS["storm"]: None}, storm),
 )

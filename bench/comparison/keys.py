@@ -13,10 +13,9 @@ from load_client import Result, alternate, median, p99_ms, per_second, server_us
 
 from .measurement import Figures, Measurement
 from .site import Site
-from .table import at_least, at_most
+from .table import at_least
 
 CONNECTIONS = 64
-NEAR_FLOOR = at_most(1.25)
 CALLS = {call: f"`{call}` beside a static answer of nginx" for call in ("generate", "decrypt")}
 FEW_CONNECTIONS = 16
 SYNCS, RECORD_OCTETS = 500, 300
