@@ -13,9 +13,9 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "tests" / "system"))
 from comparison.site import open_site
 from delayed_tpm import Chip
+from root.boot_site import SERVERS, BootSite
+from root.installed_volume import Volume
 from unlock import peers
-from unlock.boot_site import SERVERS, BootSite
-from unlock.volume import Volume
 from yardsticks.tang import Tang
 
 # These are the times in the README of wolfTPM, for its fastest and its slowest chip at signing with P-256.

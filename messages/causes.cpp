@@ -25,6 +25,7 @@ constexpr auto names_of_causes = std::to_array<std::pair<cause, std::string_view
     {cause::quarantined, "quarantined"},
     {cause::needs_endorsement_password, "needs-endorsement-password"},
     {cause::crl_overdue, "crl-overdue"},
+    {cause::certificate_dates, "certificate-dates"},
     {cause::servers_unreachable, "servers-unreachable"},
 });
 

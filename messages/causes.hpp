@@ -26,6 +26,7 @@ enum class cause : std::uint16_t {
   quarantined,
   needs_endorsement_password,
   crl_overdue,         ///< No CRL revokes the TPM, but a current one is missing.
+  certificate_dates,   ///< Only the dates of a TPM's certificates disagree with the node's clock.
   servers_unreachable, ///< The network works, and no node of the host runs.
 
   // These concern only the process that has found them, and are never sent.
@@ -36,6 +37,7 @@ enum class cause : std::uint16_t {
   key_not_listed,   ///< This copy of the list of accepted keys refuses a key. A newer one may not.
   connection_refused, ///< The machine has answered, but nothing listens on the port.
   no_route,           ///< The machine does not answer on its network.
+  no_decision,        ///< The agent's refusal is no decision about the host or the key.
   url_refused,        ///< A coordinator does not accept a host's URL.
 };
 

@@ -53,7 +53,7 @@ constexpr auto check_table = std::to_array<check_row>({
     {"ticket-replayed", concern::evidence, passing},
 
     {checks::ak_certificate, concern::credential, passing},
-    {"ticket-expired", concern::credential, passing},
+    {checks::ticket_expired, concern::credential, passing},
     {"ticket-invalid", concern::credential, passing},
 
     {"gate-binding", concern::gate, passing},

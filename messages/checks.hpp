@@ -37,6 +37,7 @@ struct checks {
   static constexpr std::string_view pcr_policy = "pcr-policy";
   static constexpr std::string_view quote_malformed = "quote-malformed";
   static constexpr std::string_view secure_boot = "secure-boot";
+  static constexpr std::string_view ticket_expired = "ticket-expired";
 };
 
 /// What a check examines.

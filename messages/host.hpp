@@ -174,6 +174,7 @@ struct key_ready {
   crypto::secret_ptr key;
   bytes ciphertext;                    ///< of a generated key
   std::uint32_t days_without_node = 0; ///< for which the provider lets it be kept
+  bool is_unsure = false;              ///< As in key_service_answer.
 };
 
 /// A key of the consumer's own, to become a ciphertext.
@@ -198,6 +199,7 @@ struct call_key_service {
 /// Of an answer with status 200; any other one is an error.
 struct key_service_answer {
   std::string body;
+  bool is_unsure = false; ///< The node may be behind, so its answer must not end a kept key.
 };
 
 /// The background rewrap of ciphertexts on this host. Times in unix seconds, 0: never.

@@ -8,8 +8,7 @@ import sys
 import time
 
 from debian_packages import cached
-
-from .volume import PASSPHRASE, Volume, run
+from root.installed_volume import PASSPHRASE, Volume, run
 
 TANG_SLOT, TPM_SLOT, SYSTEMD_TOKEN_TYPE = 10, 11, "systemd-tpm2"
 

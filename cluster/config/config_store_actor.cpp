@@ -406,7 +406,7 @@ private:
     g.etcd_failing = core.trouble() ? 1 : 0;
     g.behind = replica_.is_behind() ? 1 : 0;
     g.leads = replica_.leads() ? 1 : 0;
-    g.leader_known = core.leader() != 0 ? 1 : 0;
+    g.leader_known = core.live_leader() != 0 ? 1 : 0;
     g.committed = core.commit_index();
     g.applied = replica_.state().applied_index();
     g.voters = raft::voters_of(*core.log().members());

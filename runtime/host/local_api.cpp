@@ -297,6 +297,8 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
                    {"days_without_node", all.days_without_node}};
     if (key.failure)
       out["not_opened"] = key.failure->message;
+    if (told.is_unsure)
+      out["unsure"] = true;
     host::add_clock(out, clock->read());
     return out;
   };

@@ -1,7 +1,9 @@
 #include "runtime/host/local_socket.hpp"
 
 #include "adapters/crypto/secret_encoding.hpp"
+#include "adapters/json/cause.hpp"
 #include "adapters/process/agent_connections.hpp"
+#include "messages/causes.hpp"
 
 #include <algorithm>
 #include <boost/asio.hpp>
@@ -29,6 +31,7 @@ std::string error_text(const error& e) {
     o["event"] = *e.event;
   if (e.retryable)
     o["retryable"] = true;
+  json::set_cause(o, "cause", stated_cause_of(e));
   return bj::serialize(o);
 }
 

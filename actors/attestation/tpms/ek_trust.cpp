@@ -228,10 +228,13 @@ ek_certificate_judgement judge_ek_certificate(const crypto::certificate& leaf,
           caused_by(settings.require_crls && check(false) ? cause::crl_overdue : cause::none,
                     not_trusted("the EK certificate or its chain: " + unrevoked.failure().message));
   } else {
-    out.chain = not_trusted(
-        "the EK certificate does not lead to a trusted TPM CA: " + path.failure().message +
-        ". Its issuer is " + leaf.issuer() +
-        missing_issuer_advice(intermediates.empty() ? leaf : intermediates.back()));
+    auto undated = path_options(settings, now, is_bound);
+    undated.ignore_validity = true;
+    out.chain = caused_by(
+        trust.anchors().path(leaf, intermediates, undated) ? cause::certificate_dates : cause::none,
+        not_trusted("the EK certificate does not lead to a trusted TPM CA: " +
+                    path.failure().message + ". Its issuer is " + leaf.issuer() +
+                    missing_issuer_advice(intermediates.empty() ? leaf : intermediates.back())));
   }
   out.facts = tpm::read_ek_facts(leaf);
   if (auto fits = tpm::check_ek_certificate(leaf, profile); !fits)

@@ -47,7 +47,14 @@ async<> agent_core::attempt() {
   CUSTOS_CO_CHECK(co_await ensure_enrolment());
   bool asked_second_node = false;
   while (true) {
-    CUSTOS_CO_TRY(auto g, co_await prove_boot());
+    auto proved = co_await prove_boot();
+    // The others refuse the challenge of a node with a wrong clock.
+    if (!proved && proved.failure().check == checks::ticket_expired && attesters().size() > 1 &&
+        !std::exchange(asked_second_node, true)) {
+      nodes_.avoid(challenger_);
+      continue;
+    }
+    CUSTOS_CO_TRY(auto g, std::move(proved));
     if (g.token.empty()) { // the next part of a long IMA log goes with a quote of its own
       if (g.ima_entries <= judged_.entries)
         co_return make_error(errc::malformed,
@@ -129,6 +136,7 @@ async<> agent_core::enrol() {
 async<attestation_granted> agent_core::prove_boot() {
   auto answer = co_await ask_attester("/attestation/v1/challenges", "{}", patience);
   CUSTOS_CO_TRY(const auto c, read_answer(std::move(answer), gateway::decode_challenge));
+  challenger_ = attester_;
   CUSTOS_CO_TRY(const auto thumbprint, jose::thumbprint_digest(clients_.transport()));
   if (next_boot_ && !c.takes_boot_menu)
     next_boot_ = gateway::without_menu(*std::move(next_boot_));

@@ -138,7 +138,8 @@ private:
   applied_services applied_;
   service_clients clients_;
   node_caller nodes_;
-  std::string attester_; ///< URL of the node that answered last in an attempt
+  std::string attester_;   ///< URL of the node that answered last in an attempt
+  std::string challenger_; ///< The URL of the node that made the latest challenge.
   attempt_clock clock_;
   std::uint64_t timer_ = 0;
   attempt_policy policy_;

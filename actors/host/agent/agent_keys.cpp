@@ -3,6 +3,7 @@
 #include "actors/host/agent/agent_core.hpp"
 #include "actors/host/agent/transport.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/gateway/unsure_answer.hpp"
 #include "messages/protocol/gateway/wire.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
 
@@ -23,7 +24,9 @@ async<key_ready> agent_core::get_key(request_key r) {
   const auto transport = clients_.key_reader();
   auto call = call_service({"POST", path, std::move(body), r.label});
   CUSTOS_CO_TRY(const auto answer, co_await std::move(call));
-  co_return open_released(*transport, answer.body);
+  CUSTOS_CO_TRY(auto key, open_released(*transport, answer.body));
+  key.is_unsure = answer.is_unsure;
+  co_return key;
 }
 
 async<key_service_answer> agent_core::call_service(call_key_service call) {
@@ -54,7 +57,7 @@ async<key_service_answer> agent_core::call_service(call_key_service call) {
     CUSTOS_CO_TRY(const auto response, std::move(answer.response));
     if (response.status == 200) {
       policy_.key_released();
-      co_return key_service_answer{response.body};
+      co_return key_service_answer{response.body, gateway::may_be_behind(response)};
     }
     auto e = http::error_of(response);
     if (wants_new_token(e) && token == token_)

@@ -1,5 +1,6 @@
 #include "actors/host/agent/attempt_policy.hpp"
 
+#include "actors/host/keys/kept_key.hpp"
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/gateway/unsure_answer.hpp"
@@ -66,6 +67,10 @@ error error_without_token(const host_status& status, std::optional<error> refusa
   return with_received_cause(std::move(e), status.cause);
 }
 
+bool has_seen_evidence(const http::response& answer) {
+  return answer.status >= 400 && http::error_of(answer).check == "ticket-replayed";
+}
+
 bool is_of_one_node(const http::response& answer) {
   if (gateway::is_unsure(answer))
     return true;
@@ -74,7 +79,8 @@ bool is_of_one_node(const http::response& answer) {
   if (answer.status >= 500)
     return true;
   const auto e = http::error_of(answer);
-  return e.code == errc::token_invalid || about_check(e.check).concerns == concern::credential;
+  return e.code == errc::token_invalid || about_check(e.check).concerns == concern::credential ||
+         depends_on_clock(e) || has_seen_evidence(answer);
 }
 
 } // namespace custos::host

@@ -53,5 +53,8 @@ error error_without_token(const host_status& status, std::optional<error> refusa
 /// and that may be its own. What a host, an image or an access rule is refused for is the same
 /// everywhere.
 bool is_of_one_node(const http::response& answer);
+/// Returns whether the node has judged this evidence already. That happens when another node has
+/// asked for a longer form of it.
+bool has_seen_evidence(const http::response& answer);
 
 } // namespace custos::host

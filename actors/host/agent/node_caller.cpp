@@ -17,7 +17,7 @@ int weight_of(const result<http::response>& answer) {
     return answer.failure().check.empty() ? 0 : 1;
   if (answer->status < 400) // A node without a leader has served the call.
     return 3;
-  return answer->status >= 500 ? 1 : 2;
+  return answer->status >= 500 || has_seen_evidence(*answer) ? 1 : 2;
 }
 
 } // namespace

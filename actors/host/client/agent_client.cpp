@@ -2,9 +2,11 @@
 
 #include "actors/host/keys/kept_key.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
+#include "adapters/json/cause.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/process/agent_socket.hpp"
 #include "adapters/process/exit_codes.hpp"
+#include "messages/causes.hpp"
 #include "messages/checks.hpp"
 #include "messages/keys.hpp"
 #include "messages/protocol/document.hpp"
@@ -42,6 +44,10 @@ error refusal_of(json::object& answer) {
   // The exit code needs the general check below, which must not make an outage look like a lasting
   // refusal.
   out.retryable = (retryable && *retryable) || !is_refusal(out);
+  const auto stated =
+      json::cause_in(json::parsed_object(answer.text()).value_or(bj::object()), "cause");
+  if (is_refusal(out) && !ends_kept_keys(with_received_cause(out, stated)))
+    out.reason = cause::no_decision;
   if (out.check.empty() || (out.code != errc::forbidden && out.check != checks::host_quarantined))
     out.check = runtime::refused_check;
   return out;

@@ -79,11 +79,15 @@ bool is_refusal(const host_status& s) {
   return s.state == "unconfigured" || (about_check(s.check).is_lasting && !s.retryable);
 }
 
+bool depends_on_clock(const error& e) {
+  return e.reason == cause::crl_overdue || e.reason == cause::certificate_dates;
+}
+
 bool ends_kept_keys(const error& e) {
   const auto concerns = about_check(e.check).concerns;
   return is_refusal(e) && concerns != concern::key_server && concerns != concern::connection &&
          concerns != concern::token && concerns != concern::node && e.check != checks::clock &&
-         e.reason != cause::crl_overdue;
+         !depends_on_clock(e) && e.reason != cause::no_decision;
 }
 
 bool ends_kept_keys(const host_status& s) {

@@ -41,12 +41,15 @@ bool is_silence(const error& e);
 /// Returns whether a node's failure to open one key will last, as after its primary key was
 /// retired.
 inline bool is_dead_key(const error& e) {
-  return !e.retryable && !is_silence(e) && about_check(e.check).concerns != concern::key_server;
+  return !e.retryable && !is_silence(e) && e.code != errc::kmip_failure &&
+         about_check(e.check).concerns != concern::key_server;
 }
 /// A node has said no, and a new attempt would not change that.
 bool is_refusal(const error& e);
 /// The same of the agent: it is refused, or no longer a member of anything.
 bool is_refusal(const host_status& s);
+/// Returns whether a node with another time might not have refused.
+bool depends_on_clock(const error& e);
 /// Returns whether a refusal is a decision about the host or the key, so that kept keys have to go.
 /// A wrong clock, an overdue CRL and the failure of a key server are not.
 bool ends_kept_keys(const error& e);

@@ -168,7 +168,8 @@ private:
     answer(k);
     // Nodes give days only with a key that they open, not with a new one.
     if (k->days_without_node == 0) {
-      drop(name, "it no longer lets hosts keep keys");
+      if (!k->is_unsure)
+        drop(name, "it no longer lets hosts keep keys");
       co_return result<void>();
     }
     const auto known = entries_.find(name);
@@ -294,7 +295,7 @@ private:
       if (!a)
         drop(name, a.failure().message);
       else if (const auto answer = gateway::decode_rewrapped(a->body))
-        heard(name, item.events, *answer);
+        heard(name, item.events, *answer, a->is_unsure);
       else
         deps_.say("host.kept_key_not_renewed", answer.failure().message);
     }
@@ -302,7 +303,7 @@ private:
   }
 
   void heard(const std::string& name, const std::vector<key_event>& told,
-             const keys_rewrapped& answer) {
+             const keys_rewrapped& answer, bool is_unsure) {
     const auto found = entries_.find(name);
     if (found == entries_.end())
       return;
@@ -314,7 +315,8 @@ private:
       entry.item.ciphertext = answer.keys.front().ciphertext;
     const auto days = days_granted(answer);
     if (entry.key && days == 0)
-      return drop(name, "it would not open this key, or no longer lets hosts keep it");
+      return is_unsure ? note(name)
+                       : drop(name, "it would not open this key, or no longer lets hosts keep it");
     const bool opened = answer.keys.size() == 1 && !answer.keys.front().failure;
     if (entry.key && entry.lease_key && !opened)
       deps_.say("host.kept_key_not_renewed",

@@ -1,6 +1,7 @@
 #include "actors/keyprovider/gate/kept_days.hpp"
 
 #include "actors/keyprovider/gate/access.hpp"
+#include "messages/checks.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -14,8 +15,10 @@ bool failed_for_good(const rewrapped_key& outcome) {
   if (!outcome.failure || outcome.failure->retryable)
     return false;
   const auto code = outcome.failure->code;
-  return code != errc::unavailable && code != errc::timeout && code != errc::overloaded &&
-         code != errc::io_failure;
+  if (about_check(outcome.failure->check).concerns == concern::key_server)
+    return code == errc::not_found; // The key server has destroyed the primary key.
+  return code != errc::kmip_failure && code != errc::unavailable && code != errc::timeout &&
+         code != errc::overloaded && code != errc::io_failure;
 }
 
 } // namespace

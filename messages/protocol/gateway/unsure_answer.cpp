@@ -12,6 +12,22 @@ namespace custos::gateway {
 namespace {
 
 constexpr std::size_t unsure_body_bytes_max = 8U << 20U;
+constexpr const char* unsure_but_served = "served";
+
+const http::header* unsure_mark_of(const http::response& answer) {
+  const auto found = std::ranges::find_if(answer.headers, [](const http::header& one) {
+    return one.name.size() == std::string_view(unsure_header).size() &&
+           text::lower_case(one.name) == text::lower_case(unsure_header);
+  });
+  return found == answer.headers.end() ? nullptr : &*found;
+}
+
+bool is_revoked(const boost::json::value& key) {
+  return std::ranges::any_of(std::array{"error", "not_opened"}, [&key](const char* name) {
+    return json::text_of(json::object_of(json::object_in(key), name), "check") ==
+           checks::key_revoked;
+  });
+}
 
 /// Returns whether another node would only refuse the host too, or should not get the call.
 bool stands_without_leader(const error& e) {
@@ -33,25 +49,32 @@ void mark_failures_of_keys(boost::json::array& keys) {
 
 void mark_as_unsure(http::response& answer, bool is_rewrap) {
   const bool is_refusal = answer.status >= 400 && answer.status < 500;
-  if (is_refusal ? stands_without_leader(http::error_of(answer))
-                 : !is_rewrap || answer.status != 200)
+  if (is_refusal ? stands_without_leader(http::error_of(answer)) : answer.status != 200)
+    return;
+  if (!is_refusal && !is_rewrap) // The host need not wait for other nodes, which may be down.
+    return answer.headers.push_back({unsure_header, unsure_but_served});
+  auto body = json::parsed_object(answer.body, unsure_body_bytes_max);
+  auto* const keys = body && !is_refusal ? body->if_contains("keys") : nullptr;
+  if (keys != nullptr && keys->is_array() && keys->get_array().size() == 1 &&
+      is_revoked(keys->get_array().front()))
     return;
   answer.headers.push_back({unsure_header, "no-leader"});
-  auto body = json::parsed_object(answer.body, unsure_body_bytes_max);
   if (!body)
     return;
   if (is_refusal)
     (*body)["retryable"] = true;
-  else if (auto* const keys = body->if_contains("keys"); keys != nullptr && keys->is_array())
+  else if (keys != nullptr && keys->is_array())
     mark_failures_of_keys(keys->get_array());
   answer.body = boost::json::serialize(*body);
 }
 
 bool is_unsure(const http::response& answer) {
-  return std::ranges::any_of(answer.headers, [](const http::header& one) {
-    return one.name.size() == std::string_view(unsure_header).size() &&
-           text::lower_case(one.name) == text::lower_case(unsure_header);
-  });
+  const auto* const mark = unsure_mark_of(answer);
+  return mark != nullptr && mark->value != unsure_but_served;
+}
+
+bool may_be_behind(const http::response& answer) {
+  return unsure_mark_of(answer) != nullptr;
 }
 
 } // namespace custos::gateway

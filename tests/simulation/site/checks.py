@@ -5,6 +5,7 @@ import re
 from rig.callers import API, AUTHORITY, COORDINATOR_PORT, NODE_PORT
 from world import Violation, base64url
 
+ATTEMPTS_IN_A_FAULT = 3
 RELEASE = re.compile(rb'"action":"key\.(?:decrypt|generate)".*"outcome":"ok".*key-id=(\w+)')
 
 
@@ -27,6 +28,16 @@ def _try_keys(w, machine, keys):
     return withheld
 
 
+def _await_host(w, kind, problem):
+    """A server that is cut off must cost a host no more than a few attempts."""
+    if w.model.fault[:1] != ("cut_off",):
+        return w.eventually(kind, problem)
+    for _ in range(ATTEMPTS_IN_A_FAULT):
+        if not (found := problem()):
+            return None
+    raise Violation("one server keeps a host from its keys", found)
+
+
 def check_keys(w):
     """Every running machine tries every key with the token that it has. Without a token, it attests first."""
     w.copy_ciphertexts()
@@ -42,10 +53,10 @@ def check_keys(w):
             return allowed and not is_attested and f"{name}: {status.get('error') or status.get('state')}"
 
         if agent.ask("status")["state"] not in (("attested",) if allowed else ("attested", "unconfigured")):
-            w.eventually("a host is refused", attest)
+            _await_host(w, "a host is refused", attest)
         if _try_keys(w, name, keys):
-            w.eventually("a key is lost", lambda name=name, attest=attest: attest() or
-                         _try_keys(w, name, keys))
+            _await_host(w, "a key is lost", lambda name=name, attest=attest: attest() or
+                        _try_keys(w, name, keys))
 
 
 def _opens_volume(w, machine, name):

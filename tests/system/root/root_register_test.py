@@ -48,6 +48,7 @@ class RootRegister(HeaderSite):
 
         volume.remove_tokens("custos")
         self.good(self.restore(volume, file))
+        del token["digest"]  # It needs the volume key, so the next boot adds it.
         self.assertEqual(volume.token(), {**token, "untested": True})
         volume.remove_tokens("custos")
         volume.remove_tokens("custos-slots")

@@ -57,10 +57,7 @@ result<void> ask_node(check_request& request, bound_volume& v) {
   auto& outcome = request.answers[v.volume.uuid()];
   if (!answer) {
     outcome = answer.failure();
-    // Only the agent knows whether an untrusted TPM is due to an overdue CRL.
-    if ((host::ends_kept_keys(answer.failure()) &&
-         answer.failure().check != checks::ek_not_trusted) ||
-        was_last_refused(agent))
+    if (host::ends_kept_keys(answer.failure()) || was_last_refused(agent))
       drop_kept_key(v);
     return answer.failure();
   }
@@ -74,7 +71,8 @@ result<void> ask_node(check_request& request, bound_volume& v) {
     say(v.volume.device() + ": the node could not open the key" +
         (v.token.kept ? ", so its days are not renewed" : "") + ": " + *not_opened);
   }
-  if (!not_opened || days == 0)
+  // A node that may be behind cannot know that the key must not be kept.
+  if (days == 0 ? !answer->has("unsure") : !not_opened)
     renew_kept_key(v, in, at, days);
   return {};
 }

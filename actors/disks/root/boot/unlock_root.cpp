@@ -205,6 +205,8 @@ private:
     const auto before = std::exchange(v.token.kept, std::nullopt);
     if (given.days_without_node != 0)
       report(keep(v, given, before));
+    else if (given.is_unsure)
+      v.token.kept = before;
     report(save(v));
     report(maintain_slots(v, *given.key, settings_.volumes.at(v.volume.uuid()).recipient));
     report(follow_rekey(v, *given.key));

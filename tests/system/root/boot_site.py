@@ -11,15 +11,14 @@ import typing
 from administrator import make_native_provider
 from delayed_tpm import Chip, DelayedTpm
 from faults.node_network import HOLD, Network
+from root.installed_volume import PASSPHRASE, Volume, run
 from stack import Stack
-
-from .volume import PASSPHRASE, Volume, run
 
 HOST, PROVIDER = "web-1", "root"
 SERVERS = ("n1", "n2", "n3")
 
 
-class LinkedStack(Stack):  # type: ignore[misc]
+class LinkedStack(Stack):
     """A stack whose servers reach each other through a network that can hold their traffic back."""
 
     def __init__(self, folder: pathlib.Path, binaries: pathlib.Path) -> None:
@@ -56,16 +55,16 @@ class BootSite:
         s.connect_hosts()
         s.wait_state(HOST, "attested")
         self.tpm = DelayedTpm(s.hosts[HOST]["tpm_port"], Chip("none"))
-        run(*self._command("bind-root", self.volume.file, "--password-file", "-"), given=PASSPHRASE)
+        run(*self.command("bind-root", self.volume.file, "--password-file", "-"), given=PASSPHRASE)
         s.stop(HOST)
 
     def kernel(self) -> str:
         return f"6.1.0-{self.kernels}"
 
-    def _command(self, name: str, *arguments: object) -> list[str]:
+    def command(self, name: str, *arguments: object) -> list[str]:
         h = self.stack.hosts[HOST]
         folders = [f"--settings-dir={self.folder}/etc", f"--run-dir={self.folder}/run"]
-        if name == "unlock-root":
+        if name in ("unlock-root", "refresh-root"):
             folders.append(f"--volumes-dir={self.volume.file.parent}")
         command: list[str] = self.stack.agent_command(
             HOST, name, *(() if name == "leave-initramfs" else folders), *arguments, "--tcti", self.tpm.tcti,
@@ -82,8 +81,8 @@ class BootSite:
         """Runs the initramfs's commands up to the opening of the volume, and returns their seconds."""
         memory, uuid = self.folder / "run", self.volume.file.name
         began = time.monotonic()
-        run(*self._command("unlock-root"))
-        run(*self._command("leave-initramfs"))
+        run(*self.command("unlock-root"))
+        run(*self.command("leave-initramfs"))
         self.volume.open(int((memory / f"headers/{uuid}.slot").read_text()),
                          (memory / f"keys/{uuid}").read_bytes(), "--header", memory / f"headers/{uuid}")
         return time.monotonic() - began
@@ -109,22 +108,28 @@ class BootSite:
         self.stack.wait_voters(SERVERS)
 
     @contextlib.contextmanager
-    def stale(self, server: str) -> typing.Iterator[None]:
-        """Cuts the server off, and lets only the others learn of the host's new kernel."""
+    def cut_off(self, server: str) -> typing.Iterator[None]:
+        """Holds back all that passes between the server and the others. The host still reaches it."""
         s = self.stack
         others = [name for name in SERVERS if name != server]
         s.network.set_rules({pair: (HOLD, 0.0) for other in others
                              for pair in ((server, other), (other, server))})
         s.wait_voters(others)
-        self.kernels += 1
-        self.reboot()
-        image = self.folder / f"{self.kernel()}.json"
-        s.custos("image", "export", "--event-log", s.hosts[HOST]["log"], "--name", f"web-{self.kernels}",
-                 "--image-version", self.kernel(), "--out", image)
-        s.custos("image", "import", image)
         yield
         s.network.set_rules({})
         s.wait_voters(SERVERS)
+
+    @contextlib.contextmanager
+    def stale(self, server: str) -> typing.Iterator[None]:
+        """Lets only the other servers learn of the host's new kernel."""
+        with self.cut_off(server):
+            self.kernels += 1
+            self.reboot()
+            image = self.folder / f"{self.kernel()}.json"
+            self.stack.custos("image", "export", "--event-log", self.stack.hosts[HOST]["log"], "--name",
+                              f"web-{self.kernels}", "--image-version", self.kernel(), "--out", image)
+            self.stack.custos("image", "import", image)
+            yield
 
     def keep_key(self) -> None:
         """Lets the host keep its key, as the next boot then does."""
