@@ -115,6 +115,7 @@ struct host_process final : server_threads {
   /// A refusal stands until the host attests again, whatever errors come in between.
   static constexpr const char* refused_key = "refused"; ///< It is in the store meanwhile.
   bool is_refused = false;                              // status_mutex guards it.
+  bool is_standing_stored = true; ///< Otherwise the next status is stored. status_mutex guards it.
   bool stopped = false;
   std::atomic<bool> has_machine_name = false; ///< No name is configured or stored yet.
 };
@@ -177,6 +178,10 @@ void host_process::publish(const std::string& token) const {
   std::filesystem::remove(file, failed);
   if (failed)
     log_error("host.reporting_token", {{"detail", file + ": " + failed.message()}});
+}
+
+std::string shut_out_file_of(const host_options& options) {
+  return std::filesystem::absolute(options.socket).parent_path().string() + ".shut-out";
 }
 
 result<host::tpm_options> tpm_options_of(const host_options& options) {
@@ -256,14 +261,16 @@ bool host_process::follow_services() {
 }
 
 void host_process::keep_standing(bool refused) {
-  if (std::exchange(is_refused, refused) == refused)
+  if (std::exchange(is_refused, refused) == refused && is_standing_stored)
     return;
   rocksdb::write_batch batch;
   if (refused)
     batch.put(refused_key, std::string_view("true"));
   else
     batch.erase(refused_key);
-  if (const auto stored = store->write(batch); !stored)
+  const auto stored = store->write(batch);
+  is_standing_stored = stored.ok();
+  if (!stored)
     log_warning("host.standing_not_stored", {{"detail", stored.failure().message}});
 }
 
@@ -271,8 +278,11 @@ void host_process::keep_keys() {
   const auto say = [](const std::string& event, const std::string& detail) {
     log_info(event, {{"detail", detail}});
   };
+  constexpr std::size_t shut_out_bytes_max = 64;
+  const auto shut_out = files::read_text_file(shut_out_file_of(options), shut_out_bytes_max);
   const std::lock_guard guard(status_mutex);
-  kept_keys = host::spawn_kept_keys(system, {agent, tpm, store, clock, say});
+  kept_keys =
+      host::spawn_kept_keys(system, {agent, tpm, store, clock, say, shut_out ? *shut_out : ""});
   caf::anon_send(kept_keys, last);
 }
 

@@ -47,6 +47,9 @@ struct host_options {
 
 /// errc::invalid_argument names the option; errors of reading the passwords' files.
 result<host::tpm_options> tpm_options_of(const host_options& options);
+/// Returns the file in which the initramfs notes a quarantine or a denial. It lies beside the
+/// socket's folder, which does not exist yet at that time.
+std::string shut_out_file_of(const host_options& options);
 
 std::unique_ptr<server_process> make_host(const host_options& options);
 

@@ -170,8 +170,10 @@ route_handler node_api::while_enabled(route_handler h) const {
     if (ports_.has_leader())
       return h(std::move(r), respond);
     const bool is_rewrap = r.request.path.ends_with("/rewrap");
-    h(std::move(r), [respond, is_rewrap](http::response answer) {
-      mark_as_unsure(answer, is_rewrap);
+    const bool is_evidence = r.request.path.starts_with("/attestation/");
+    h(std::move(r), [respond, is_rewrap, is_evidence](http::response answer) {
+      if (!is_evidence || answer.status != 404) // That only asks for a longer form.
+        mark_as_unsure(answer, is_rewrap);
       respond(std::move(answer));
     });
   };

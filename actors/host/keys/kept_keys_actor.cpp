@@ -10,6 +10,7 @@
 
 #include <boost/json.hpp>
 #include <map>
+#include <set>
 
 namespace custos::host {
 
@@ -21,6 +22,10 @@ constexpr std::chrono::seconds node_patience{20};
 constexpr std::chrono::seconds agent_budget{600};
 constexpr std::chrono::seconds sealing_budget{600};
 constexpr std::chrono::hours renewal_interval{1};
+constexpr std::chrono::seconds saving_interval{1};
+constexpr std::uint64_t saving_tick = 1;
+/// The store has the last `shut_out` that has ended the keys.
+constexpr const char* shut_out_store_key = "shut-out";
 
 /// What is known of a ciphertext. It outlives its key while uses of that are not reported.
 struct kept_entry {
@@ -73,15 +78,19 @@ public:
     set_default_handler(caf::drop);
   }
   const char* name() const override { return "kept_keys"; }
+  void on_exit() override { save_pending(); }
 
   kept_keys_api::behavior_type make_behavior() override {
     load();
+    follow_initramfs();
     delayed_send(this, renewal_interval, tick{});
     return {
         [this](const request_key& r) { return give(r); },
         [this](const ciphertext_replaced& c) { rename(c); },
         [this](const host_status& s) { follow(s); },
-        [this](const tick&) {
+        [this](const tick& t) {
+          if (t.id == saving_tick)
+            return save_again();
           delayed_send(this, renewal_interval, tick{});
           begin_renewal();
         },
@@ -104,23 +113,64 @@ private:
       deps_.say("host.kept_key_damaged", seen.failure().message);
   }
 
-  /// An entry with neither key nor events goes.
-  result<void> save(const std::string& name) {
+  void follow_initramfs() {
+    const auto known = deps_.store->get(shut_out_store_key);
+    if (deps_.shut_out.empty() || (known && *known && as_text(**known) == deps_.shut_out))
+      return;
+    drop_all("a node has shut this host out during the boot");
     rocksdb::write_batch batch;
-    if (const auto& entry = entries_.at(name); entry.key || !entry.item.events.empty()) {
-      batch.put(name, entry_document(entry));
-    } else {
-      batch.erase(name);
-      entries_.erase(name);
-    }
-    auto written = deps_.store->write(batch);
-    if (!written)
+    batch.put(shut_out_store_key, deps_.shut_out);
+    if (const auto written = unsaved_.empty() ? deps_.store->write(batch) : result<void>();
+        !written)
       deps_.say("host.kept_key_not_saved", written.failure().message);
+  }
+
+  /// Makes the store agree with the entry of this name, which need not exist.
+  result<void> write_entry(const std::string& name) {
+    rocksdb::write_batch batch;
+    if (const auto found = entries_.find(name); found != entries_.end())
+      batch.put(name, entry_document(found->second));
+    else
+      batch.erase(name);
+    return deps_.store->write(batch);
+  }
+
+  /// An entry with neither key nor events goes. A write that fails is repeated until it succeeds,
+  /// because a restart would bring a dropped key back.
+  result<void> save(const std::string& name) {
+    if (const auto& entry = entries_.at(name); !entry.key && entry.item.events.empty())
+      entries_.erase(name);
+    auto written = write_entry(name);
+    if (written)
+      return written;
+    deps_.say("host.kept_key_not_saved", written.failure().message);
+    if (unsaved_.empty())
+      delayed_send(this, saving_interval, tick{saving_tick});
+    unsaved_.insert(name);
     return written;
   }
 
-  /// save() has said what went wrong, and the next change of the entry tries again.
+  void save_pending() {
+    while (!unsaved_.empty() && write_entry(*unsaved_.begin()))
+      unsaved_.erase(unsaved_.begin());
+  }
+
+  void save_again() {
+    save_pending();
+    if (!unsaved_.empty())
+      delayed_send(this, saving_interval, tick{saving_tick});
+  }
+
+  /// save() has logged what went wrong, and tries again.
   void note(const std::string& name) { static_cast<void>(save(name)); }
+
+  void drop_all(const std::string& why) {
+    std::vector<std::string> names;
+    for (const auto& [name, entry] : entries_)
+      names.push_back(name);
+    for (const auto& name : names)
+      drop(name, why);
+  }
 
   void drop(const std::string& name, const std::string& why) {
     const auto found = entries_.find(name);
@@ -175,6 +225,9 @@ private:
     const auto known = entries_.find(name);
     if (known != entries_.end() && known->second.lease_key)
       co_return result<void>(); // sealed to this boot already, and renewed every hour
+    // A node that may be behind must not bring back a key that another one has ended.
+    if (k->is_unsure && (known == entries_.end() || !known->second.key))
+      co_return result<void>();
     if (known == entries_.end() && entries_.size() >= kept_keys_max)
       co_return make_error(errc::forbidden,
                            "at most " + std::to_string(kept_keys_max) + " keys are kept");
@@ -246,13 +299,8 @@ private:
     status_ = s;
     if (s.state == "attested" && s.error.empty())
       return begin_renewal();
-    if (!ends_kept_keys(s))
-      return;
-    std::vector<std::string> names;
-    for (const auto& [name, entry] : entries_)
-      names.push_back(name);
-    for (const auto& name : names)
-      drop(name, s.error.empty() ? "the host has left its cluster" : s.error);
+    if (ends_kept_keys(s))
+      drop_all(s.error.empty() ? "the host has left its cluster" : s.error);
   }
 
   void begin_renewal() {
@@ -330,6 +378,7 @@ private:
 
   kept_keys_dependencies deps_;
   std::map<std::string, kept_entry> entries_; ///< by their key in the store
+  std::set<std::string> unsaved_;             ///< The entries that the store has not taken yet.
   host_status status_;
   bool renewing_ = false;
 };

@@ -23,6 +23,8 @@ struct kept_keys_dependencies {
   std::shared_ptr<const attested_clock> clock;
   /// For the log; `event` is the line's name.
   std::function<void(const std::string& event, const std::string& detail)> say;
+  /// The id of a quarantine or denial that this boot's initramfs has met. It ends all keys, once.
+  std::string shut_out = {};
 };
 
 kept_keys_api spawn_kept_keys(caf::actor_system& system, kept_keys_dependencies given);

@@ -4,6 +4,7 @@
 #include "messages/checks.hpp"
 
 #include <algorithm>
+#include <array>
 #include <string_view>
 
 namespace custos::keyprovider {
@@ -15,8 +16,11 @@ bool failed_for_good(const rewrapped_key& outcome) {
   if (!outcome.failure || outcome.failure->retryable)
     return false;
   const auto code = outcome.failure->code;
-  if (about_check(outcome.failure->check).concerns == concern::key_server)
-    return code == errc::not_found; // The key server has destroyed the primary key.
+  constexpr auto losses = std::to_array<std::string_view>(
+      {"kmip-item-not-found", "kmip-object-not-found", "kmip-object-destroyed"});
+  if (const auto& check = outcome.failure->check;
+      about_check(check).concerns == concern::key_server)
+    return std::ranges::count(losses, check) != 0;
   return code != errc::kmip_failure && code != errc::unavailable && code != errc::timeout &&
          code != errc::overloaded && code != errc::io_failure;
 }

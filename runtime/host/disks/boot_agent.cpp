@@ -204,12 +204,14 @@ result<std::unique_ptr<boot_agent>> start_agent(runtime::host_options options,
 } // namespace
 
 boot_environment boot_environment_of(const runtime::host_options& options) {
-  return {options.tcti, [options](const std::string& data_dir, const boot_settings& settings,
-                                  const std::vector<bound_volume>& volumes) {
+  return {options.tcti,
+          [options](const std::string& data_dir, const boot_settings& settings,
+                    const std::vector<bound_volume>& volumes) {
             auto own = options;
             own.data_dir = data_dir;
             return start_agent(std::move(own), settings, volumes);
-          }};
+          },
+          runtime::shut_out_file_of(options)};
 }
 
 } // namespace custos::root

@@ -3,6 +3,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "messages/protocol/gateway/key_wire.hpp"
 #include "tests/actors/deterministic.hpp"
+#include "tests/actors/faulty_store.hpp"
 
 #include <gmock/gmock.h>
 
@@ -22,6 +23,7 @@ struct surroundings {
   std::optional<error> node_fails;
   std::optional<error> not_opened;
   bool node_hangs = false;
+  bool is_unsure = false;
   std::vector<caf::response_promise> unanswered;
   std::size_t uses_reported = 0;
   std::uint8_t boot = 1;
@@ -55,7 +57,7 @@ private:
     }
     if (around_.node_fails)
       return to_caf(*around_.node_fails);
-    return key_ready{around_.key, {}, around_.days};
+    return key_ready{around_.key, {}, around_.days, around_.is_unsure};
   }
 
   caf::result<key_service_answer> rewrap(const call_key_service& call) {
@@ -86,13 +88,13 @@ protected:
   kept_keys_test() { restart(); }
 
   /// The store stays.
-  void restart() {
+  void restart(const std::string& shut_out = {}) {
     if (service)
       caf::anon_send_exit(service, caf::exit_reason::user_shutdown);
     const auto now = [this] { return around.now; };
-    service = own(spawn_kept_keys_scheduled(
-        system,
-        {agent, tpm, store, std::make_shared<attested_clock>(now, now), [](auto&, auto&) {}}));
+    service = own(spawn_kept_keys_scheduled(system, {agent, tpm, store,
+                                                     std::make_shared<attested_clock>(now, now),
+                                                     [](auto&, auto&) {}, shut_out}));
     run();
   }
 
@@ -127,7 +129,8 @@ protected:
   }
 
   surroundings around;
-  std::shared_ptr<rocksdb::kv_store> store = rocksdb::make_memory_store();
+  std::shared_ptr<custos::test::faulty_store> store =
+      std::make_shared<custos::test::faulty_store>();
   host_agent_api agent = own(system.spawn<node_double>(&around));
   sealing_tpm_api tpm = own(system.spawn(sealing_double, &around));
   kept_keys_api service;
@@ -226,6 +229,40 @@ TEST_F(kept_keys_test, a_wrong_clock_or_an_overdue_crl_does_not_end_it) {
   restart();
   nodes_go();
   EXPECT_EQ(refusal(), "");
+}
+
+TEST_F(kept_keys_test, a_refusal_is_stored_as_soon_as_the_disk_takes_it) {
+  EXPECT_EQ(refusal(), "");
+  store->fail_writes = true;
+  tell("failed", "the host is quarantined", "host-quarantined");
+  store->fail_writes = false;
+  advance(std::chrono::seconds(1));
+  EXPECT_TRUE(store->scan("kept/")->empty());
+}
+
+TEST_F(kept_keys_test, a_quarantine_in_the_initramfs_ends_it_once) {
+  EXPECT_EQ(refusal(), "");
+  restart("this boot");
+  nodes_go();
+  EXPECT_EQ(refusal(), "no node answers");
+  nodes_come();
+  EXPECT_EQ(refusal(), "");
+  restart("this boot");
+  nodes_go();
+  EXPECT_EQ(refusal(), "");
+}
+
+TEST_F(kept_keys_test, a_node_that_may_be_behind_neither_begins_nor_ends_it) {
+  around.is_unsure = true;
+  EXPECT_EQ(refusal("other"), "");
+  around.is_unsure = false;
+  EXPECT_EQ(refusal(), "");
+  around.is_unsure = true;
+  around.days = 0;
+  EXPECT_EQ(refusal(), "");
+  nodes_go();
+  EXPECT_EQ(refusal(), "");
+  EXPECT_EQ(refusal("other"), "no node answers");
 }
 
 TEST_F(kept_keys_test, a_refusal_ends_it_and_uses_are_still_reported) {

@@ -98,13 +98,18 @@ class BootSite:
         self._restart(server)
 
     @contextlib.contextmanager
-    def frozen(self, server: str) -> typing.Iterator[None]:
+    def paused(self, server: str) -> typing.Iterator[None]:
         process: subprocess.Popen[bytes] = self.stack.children[server]
         process.send_signal(signal.SIGSTOP)
         try:
             yield
         finally:
             process.send_signal(signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def frozen(self, server: str) -> typing.Iterator[None]:
+        with self.paused(server):
+            yield
         self.stack.wait_voters(SERVERS)
 
     @contextlib.contextmanager

@@ -10,6 +10,7 @@ import sys
 import tempfile
 import unittest
 
+from administrator import make_native_provider
 from key_servers import KeyServer, make_certificates
 from released import FAKETIME_SETTINGS, preloaded
 from root.boot_site import HOST, PROVIDER, SERVERS, BootSite
@@ -77,6 +78,43 @@ class FaultyServer(unittest.TestCase):
             self.assertTrue(self.keeps_key())
             for other in set(SERVERS) - {self.first}:
                 self.stack.launch_node(other)
+
+    def test_a_quarantine_ends_all_kept_keys_and_a_stale_server_brings_none_back(self):
+        s = self.stack
+        make_native_provider(s, "files")
+        s.custos("provider", "set", "files", "--days-without-node", 7)
+        s.start_host(HOST)
+        s.wait_state(HOST, "attested")
+        get_key = ("get-key", "--provider", "files", "--create", "--ciphertext", self.site.folder / "key",
+                   "--format", "hex")
+        for _ in "created", "opened":
+            s.agent(HOST, *get_key)
+        s.wait_logged(HOST, "host.key_kept")
+        s.stop(HOST)
+        with self.site.cut_off(self.first):
+            s.custos("host", "quarantine", HOST)
+            self.site.reboot()
+            with self.site.paused(self.first):
+                self.assertRaisesRegex(Failed, "quarantine", self.site.unlock)
+            self.site.reboot()
+            self.site.unlock()
+            self.assertFalse(self.keeps_key())
+        self.site.stop_servers()
+        s.start_host(HOST)
+        s.wait_state(HOST, "failed")
+        self.assertEqual(s.agent(HOST, *get_key, check=False).stdout, "")
+
+    def test_a_server_without_a_leader_asks_for_longer_evidence_as_usual(self):
+        """If it marked that answer, the host would wait for a frozen leader."""
+        with self.site.cut_off(self.first):
+            wait_for("it has no leader", lambda: not self.stack.cluster_status(self.first)["leader"])
+            before = len(self.stack.audit_records(self.first))
+            self.stack.stop(self.first)
+            self.stack.launch_node(self.first)  # It forgets the host's log.
+            wait_for("it answers", lambda: self.stack.cluster_status(self.first))
+            self.assert_boots()
+            self.assertIn("key.decrypt", [one["action"] for one in
+                                          self.stack.audit_records(self.first)[before:]])
 
     def test_a_server_with_a_wrong_clock(self):
         for offset in "-2m", "-10m", "-400d", "+40d":

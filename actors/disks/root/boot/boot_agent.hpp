@@ -43,6 +43,9 @@ struct boot_environment {
   std::function<result<std::unique_ptr<boot_agent>>(
       const std::string& data_dir, const boot_settings&, const std::vector<bound_volume>&)>
       start_agent;
+  /// Through this file, the system's agent learns that the host is shut out, and ends its kept
+  /// keys.
+  std::string shut_out_file;
 };
 
 } // namespace custos::root

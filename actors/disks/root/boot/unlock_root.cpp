@@ -203,7 +203,8 @@ private:
     report(record_used_network(in_));
     v.token.is_untested = false;
     const auto before = std::exchange(v.token.kept, std::nullopt);
-    if (given.days_without_node != 0)
+    // A node that may be behind neither ends a kept key, nor brings one back.
+    if (given.days_without_node != 0 && (before || !given.is_unsure))
       report(keep(v, given, before));
     else if (given.is_unsure)
       v.token.kept = before;
@@ -333,6 +334,12 @@ result<int> unlock(const boot_environment& host, const folders& in) {
     fs::remove(lease_file(in, uuid), failed);
   const auto& why = done.failure();
   say("no key for the disk: " + why.message);
+  if (about_check(why.check).concerns == concern::exclusion || why.reason == cause::quarantined ||
+      why.reason == cause::denied) {
+    const auto id = crypto::hex(crypto::random_bytes(16));
+    if (const auto noted = files::write_file(host.shut_out_file, as_bytes(id), 0644); !noted)
+      say(noted.failure().message);
+  }
   if (is_check_of_boot(why.check)) {
     say("if this boot is as it should be, an administrator runs `custos host approve " +
         text::shell_operand(settings.host) + "`");

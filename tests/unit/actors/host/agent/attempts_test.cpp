@@ -163,12 +163,13 @@ TEST(attempt_policy, knows_which_answers_another_node_may_not_give) {
   for (const auto code : {errc::internal, errc::io_failure, errc::unavailable, errc::overloaded})
     EXPECT_TRUE(of_one_node(code)) << to_string(code);
   EXPECT_TRUE(of_one_node(errc::token_invalid, "gate-token"));
-  for (const auto* const check : {"ticket-expired", "ticket-invalid", "ak-certificate"})
+  for (const auto* const check :
+       {"ticket-expired", "ticket-invalid", "ticket-replayed", "ak-certificate"})
     EXPECT_TRUE(of_one_node(errc::attestation_failed, check)) << check;
   // A host that one node refuses does not go shopping.
   for (const auto* const check : {"gate-access", "gate-image", "gate-host", "gate-boot"})
     EXPECT_FALSE(of_one_node(errc::forbidden, check)) << check;
-  for (const auto* const check : {"base-image", "ek-denied", "host-quarantined", "ticket-replayed"})
+  for (const auto* const check : {"base-image", "ek-denied", "host-quarantined"})
     EXPECT_FALSE(of_one_node(errc::attestation_failed, check)) << check;
   EXPECT_FALSE(of_one_node(errc::rate_limited, "gate-rate"));
   EXPECT_FALSE(of_one_node(errc::not_found));
