@@ -26,6 +26,7 @@ result<std::int64_t> time_claim_of(std::string_view token, std::string_view name
 clock_reading attested_clock::read() const {
   const std::lock_guard guard(mutex_);
   clock_reading out(uptime_epoch_ ? *uptime_epoch_ + uptime_() : wall_());
+  out.own = wall_();
   out.tpm = tpm_;
   out.tpm_epoch = tpm_epoch_;
   return out;

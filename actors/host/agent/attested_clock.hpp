@@ -18,9 +18,10 @@ result<std::int64_t> time_claim_of(std::string_view token, std::string_view name
 
 /// The clocks of a host at one moment, in seconds.
 struct clock_reading {
-  clock_reading(std::int64_t unix_seconds) : now(unix_seconds) {}
+  clock_reading(std::int64_t unix_seconds) : now(unix_seconds), own(unix_seconds) {}
 
   std::int64_t now; ///< Unix time
+  std::int64_t own; ///< The same by the host's own clock.
   /// The TPM's clock when it was last read. It advances only while the TPM has power.
   std::optional<std::int64_t> tpm;
   /// The node's time minus the TPM's clock at the last attestation. Adding a later value of the

@@ -36,6 +36,11 @@ result<crypto::secret_bytes> lease_key_of(const crypto::secret_bytes& key) {
 
 void renew(kept_key& kept, const crypto::secret_bytes& lease_key, const clock_reading& at,
            std::uint32_t days) {
+  // The last renewal and the host's clock both show that this node is behind, and it would end the
+  // key.
+  const auto earliest = kept.since - seconds_of_a_day;
+  if (!kept.lease.empty() && at.now < earliest && at.own >= earliest)
+    return;
   kept.since = at.now;
   kept.until = at.now + days * seconds_of_a_day;
   kept.lease = lease_of(kept, lease_key);

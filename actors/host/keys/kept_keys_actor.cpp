@@ -22,6 +22,7 @@ constexpr std::chrono::seconds node_patience{20};
 constexpr std::chrono::seconds agent_budget{600};
 constexpr std::chrono::seconds sealing_budget{600};
 constexpr std::chrono::hours renewal_interval{1};
+constexpr std::chrono::seconds review_interval_min{10};
 constexpr std::chrono::seconds saving_interval{1};
 constexpr std::uint64_t saving_tick = 1;
 /// The store has the last `shut_out` that has ended the keys.
@@ -240,7 +241,7 @@ private:
     entry.provider = r.provider;
     entry.item.ciphertext = r.ciphertext;
     entry.item.context = r.context;
-    entry.key.emplace().sealed = std::move(sealed);
+    (entry.key ? *entry.key : entry.key.emplace()).sealed = std::move(sealed);
     entry.lease_key = std::make_shared<const crypto::secret_bytes>(std::move(lease_key));
     renew(*entry.key, *entry.lease_key, deps_.clock->read(), k->days_without_node);
     if (save(name))
@@ -256,8 +257,14 @@ private:
   /// Returns the key from the TPM if the agent gave none because no node answers. Otherwise it
   /// fails with `why`.
   async<key_ready> do_without(std::string name, error why) {
-    if (ends_kept_keys(why))
+    if (ends_kept_keys(why)) {
       drop(name, why.message);
+      // The same key may be kept under another ciphertext, and a rule may exclude further keys.
+      if (const auto now = clock().now(); now >= next_review_) {
+        next_review_ = now + review_interval_min;
+        begin_renewal();
+      }
+    }
     const auto found = entries_.find(name);
     // A node that can be reached gets its word before the TPM is asked.
     const bool has_tried = status_.state == "attested" || !status_.error.empty();
@@ -381,6 +388,7 @@ private:
   std::set<std::string> unsaved_;             ///< The entries that the store has not taken yet.
   host_status status_;
   bool renewing_ = false;
+  caf::actor_clock::time_point next_review_; ///< Until then, a refusal starts no renewal.
 };
 
 } // namespace

@@ -77,10 +77,6 @@ void add_bind_options(CLI::App* to, bind_options& o) {
                       "How long to wait for a node at boot before asking for the passphrase; an "
                       "earlier value stays")
       ->each([&o](const std::string&) { o.has_boot_wait = true; });
-  to->add_option("--kept-key-wait-seconds", o.kept_key_wait_s,
-                 "How long to wait for a silent node before using a key that is kept in the TPM; "
-                 "default: as before, or 30")
-      ->check(CLI::Range(0U, 86400U));
   to->add_flag("--from-clevis", o.from_clevis,
                "Get the passphrase from Clevis, and remove its key slots once Custos has opened "
                "the volume")
@@ -187,6 +183,10 @@ void add_commands(const command_adder& add, host::agent_address& agent,
                                               : bind(agent, a->in, a->to_bind));
                       });
   add_bind_options(c, a->to_bind);
+  c->add_option("--kept-key-wait-seconds", a->to_bind.kept_key_wait_s,
+                "How long to wait for a silent node before using a key that is kept in the TPM; "
+                "default: as before, or 30")
+      ->check(CLI::Range(0U, 86400U));
   add_folders(c, a->in);
 
   c = with_keys(

@@ -240,6 +240,16 @@ TEST_F(kept_keys_test, a_refusal_is_stored_as_soon_as_the_disk_takes_it) {
   EXPECT_TRUE(store->scan("kept/")->empty());
 }
 
+TEST_F(kept_keys_test, the_refusal_of_one_key_has_the_others_checked_at_once) {
+  EXPECT_EQ(refusal(), "");
+  EXPECT_EQ(refusal("copy"), "");
+  around.node_fails = make_error(errc::forbidden, "the key is revoked");
+  around.node_fails->check = "key-revoked";
+  EXPECT_EQ(refusal(), "the key is revoked");
+  nodes_go();
+  EXPECT_EQ(refusal("copy"), "no node answers");
+}
+
 TEST_F(kept_keys_test, a_quarantine_in_the_initramfs_ends_it_once) {
   EXPECT_EQ(refusal(), "");
   restart("this boot");

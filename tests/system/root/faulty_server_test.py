@@ -38,11 +38,14 @@ class FaultyServer(unittest.TestCase):
         return "kept" in json.loads(run("/sbin/cryptsetup", "token", "export", "--token-id", 0,
                                         self.site.volume.file))
 
+    def stop_waiting(self):
+        settings = self.site.folder / "etc/initramfs.json"
+        settings.write_text(json.dumps({**json.loads(settings.read_text()), "wait_s": 0}))
+
     def assert_boots(self):
         """The boot has no time to try again, and a kept key does not count."""
         self.site.reboot()
-        settings = self.site.folder / "etc/initramfs.json"
-        settings.write_text(json.dumps({**json.loads(settings.read_text()), "wait_s": 0}))
+        self.stop_waiting()
         self.assertIn("attested;", self.stack.run(*self.site.command("unlock-root")).stderr)
         self.stack.run(*self.site.command("leave-initramfs"))
         self.assertTrue(self.keeps_key())
@@ -131,6 +134,24 @@ class FaultyServer(unittest.TestCase):
         self.assertRaisesRegex(Failed, "not yet valid", self.site.unlock)
         self.assertIn("not yet valid", self.refresh())
         self.assertTrue(self.keeps_key())
+
+    def test_servers_that_are_days_behind_leave_a_kept_key_its_days(self):
+        # The servers' certificates are new, so the test goes forward in time and then sets the servers back.
+        def boot(offset):
+            self.site.reboot()
+            return self.stack.run("env", f"LD_PRELOAD={preloaded(self.site.folder / 'before.so')}",
+                                  f"FAKETIME={offset}", *map("=".join, FAKETIME_SETTINGS.items()),
+                                  *self.site.command("unlock-root")).stderr
+        for offset in "+10d", "+0d":
+            for server in SERVERS:
+                self.set_clock(server, offset)
+            self.stack.wait_voters(SERVERS)
+            self.assertIn("attested;", boot("+10d"))
+        self.site.stop_servers()
+        self.stop_waiting()
+        self.assertIn("keeps it until", boot("+16d"))
+        self.assertIn("for 167 more hours with power", boot("+0d"))
+        self.assertRaisesRegex(Failed, "expired", boot, "+18d")
 
     def test_a_failing_key_server(self):
         s = self.stack

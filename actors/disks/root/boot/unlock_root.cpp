@@ -235,11 +235,9 @@ private:
                     const std::optional<host::kept_key>& before) {
     CUSTOS_TRY(const auto lease_key, leave_lease_key(v, *given.key));
     CUSTOS_TRY(const auto state, agent_.boot_state());
-    host::kept_key kept;
-    if (before &&
-        crypto::equal(before->boot_mark, host::mark_of_boot(before->sealed, lease_key, state))) {
-      kept.sealed = before->sealed;
-    } else {
+    auto kept = before.value_or(host::kept_key());
+    if (!before ||
+        !crypto::equal(before->boot_mark, host::mark_of_boot(before->sealed, lease_key, state))) {
       CUSTOS_TRY(kept.sealed, agent_.seal(given.key));
     }
     kept.boot_mark = host::mark_of_boot(kept.sealed, lease_key, state);
@@ -256,8 +254,14 @@ private:
     CUSTOS_CHECK(save(v));
     CUSTOS_CHECK(leave_lease_key(v, *key.secret));
     CUSTOS_CHECK(hand_over(v, *key.secret));
-    say(v.volume.uuid() + " has its key from the TPM, which keeps it until " +
-        timestamp(v.token.kept->until));
+    constexpr std::int64_t seconds_of_an_hour = 3600;
+    const auto until = v.token.kept->until;
+    // `now` is later than the host's clock only if the TPM's has decided.
+    say(v.volume.uuid() + " has its key from the TPM, which keeps it " +
+        (now <= agent_.time().now
+             ? "until " + timestamp(until)
+             : "for " + std::to_string((until - now) / seconds_of_an_hour) +
+                   " more hours with power, because the clock is behind the last renewal"));
     return {};
   }
 
