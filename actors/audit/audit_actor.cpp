@@ -78,8 +78,7 @@ public:
           if (t.id == soon_tick)
             return delayed_send(this, clock().now() < rush_until_ ? patience_in_a_rush : patience,
                                 tick{});
-          // If the processors are busy, waiting calls run first and then share this sync.
-          std::this_thread::yield();
+          let_calls_catch_up();
           tick_sent_ = true; // what is read now is flushed now
           read_inbox();
           flush();
@@ -92,6 +91,17 @@ public:
   }
 
 private:
+  /// If the processors are busy, calls that are ready run first and then share the next sync.
+  void let_calls_catch_up() const {
+    constexpr unsigned yields_max = 3;
+    for (unsigned i = 0; deps_.records && i < yields_max; ++i) {
+      const auto before = deps_.records->size();
+      std::this_thread::yield();
+      if (deps_.records->size() == before)
+        return;
+    }
+  }
+
   void read_inbox() {
     if (!deps_.records)
       return;

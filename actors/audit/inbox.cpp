@@ -57,6 +57,11 @@ bool inbox::has_place_for(audit_record& record) {
   return true;
 }
 
+std::size_t inbox::size() {
+  const std::lock_guard guard(mutex_);
+  return waiting_.entries.size();
+}
+
 inbox::contents inbox::take() {
   const std::lock_guard guard(mutex_);
   asked_ = wake::no;

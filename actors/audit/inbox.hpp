@@ -50,6 +50,8 @@ public:
   /// Adds a function that runs on the log's thread when all earlier records have been flushed. It
   /// is destroyed without having run if the log has ended.
   [[nodiscard]] wake put_barrier(std::function<void(bool is_on_disk)> done);
+  /// Returns the number of records that take() would return.
+  [[nodiscard]] std::size_t size();
   /// Everything that was put.
   [[nodiscard]] contents take();
   /// Notes that all records that were taken are on disk, or could not be written.
