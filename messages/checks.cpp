@@ -61,6 +61,7 @@ constexpr auto check_table = std::to_array<check_row>({
     {checks::gate_host, concern::gate, lasting},
     {"gate-image", concern::gate, passing},
     {"gate-rate", concern::gate, passing},
+    {checks::gate_recent, concern::gate, passing},
     {"gate-request", concern::gate, lasting},
     {"gate-token", concern::gate, passing},
 

@@ -9,6 +9,7 @@
 #include "actors/host/keys/host_keys_actor.hpp"
 #include "actors/host/keys/kept_key.hpp"
 #include "actors/host/keys/kept_keys_actor.hpp"
+#include "actors/host/tpm/ima_list.hpp"
 #include "actors/host/tpm/phase_marks.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
 #include "adapters/files/files.hpp"
@@ -344,6 +345,7 @@ result<void> host_process::open() {
     return protocol::with_eras(std::move(plain), eras, trusted_ca);
   };
   given.report = [this](const host_status& s) { report(s); };
+  given.ima_growth = std::bind_front(&host::growth_of_ima_list, options.ima_log);
   if (!options.reporting_token.empty())
     given.publish = [this](const std::string& token) { publish(token); };
   calls = std::make_unique<bridge>(system, actor_threads(options.common.io_threads));

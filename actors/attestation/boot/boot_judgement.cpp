@@ -56,6 +56,7 @@ public:
   /// Checks 16 and 17 for an image whose events match; what was found is found().
   result<void> check(const base_image& image) {
     found_ = {};
+    has_tried_ima_ = has_tried_ima_ || image.ima;
     const auto alg = crypto::hash_alg_of(image.bank);
     if (image.secure_boot && alg)
       CUSTOS_CHECK(enforce("secure-boot", check_secure_boot_of(demand_with_updates(image), *alg)));
@@ -65,6 +66,7 @@ public:
   }
   [[nodiscard]] boot_judgement& found() { return found_; }
   [[nodiscard]] const ima_trials& trials() const { return trials_; }
+  [[nodiscard]] bool has_tried_ima() const { return has_tried_ima_; }
   /// Returns whether the image's IMA policy cannot be judged, because it is newer than the log's
   /// first part.
   [[nodiscard]] bool is_undecided(const base_image& image) const {
@@ -126,6 +128,7 @@ private:
   const attestation_settings& settings_;
   const measured_boot& measured_;
   ima_trials trials_;
+  bool has_tried_ima_ = false;
   boot_judgement found_;
   std::optional<result<secure_boot_facts>> facts_;
   crypto::hash_alg facts_bank_ = crypto::hash_alg::sha256;
@@ -278,6 +281,7 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
         }));
     also.trials().record_in(out.ima->state);
   }
+  out.has_tried_ima = also.has_tried_ima();
   return out;
 }
 

@@ -54,6 +54,7 @@ struct boot_judgement {
   bool has_unmarked_initrd = false;   ///< The image or the approval lists the initrd as unmarked.
   std::string firmware;               ///< As in host_verdict.
   facts_ptr facts;
+  bool has_tried_ima = false; ///< An image with an IMA policy was tried, so the IMA log matters.
 };
 
 /// The image behind the accepted boot, else the first image, by name, that demands nothing this

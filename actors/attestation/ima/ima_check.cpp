@@ -149,6 +149,12 @@ result<std::size_t> reach_quote(const ima::parsed_log& log, const std::vector<im
   return *reached;
 }
 
+bool is_program(const ima::entry& e) {
+  const auto name = e.path.substr(e.path.rfind('/') + 1);
+  return !e.violation && e.kind != ima::template_kind::ima_buf && !name.ends_with(".ko") &&
+         name.find(".ko.") == std::string_view::npos && !name.starts_with("vmlinu");
+}
+
 /// Every entry is accounted for.
 result<ima_counts> judge_entries(const ima_index& index, const ima_input& input,
                                  std::span<const ima::entry> entries, ima_state& state) {
@@ -170,6 +176,7 @@ result<ima_counts> judge_entries(const ima_index& index, const ima_input& input,
       continue;
     }
     CUSTOS_TRY(const auto how, by.account(e));
+    state.has_program = state.has_program || is_program(e);
     switch (how) {
     case accounted::by_list:
       ++out.listed;
@@ -244,6 +251,9 @@ result<ima_outcome> check_ima(const ima_index& index, const ima_input& input,
 
 std::vector<std::string> notes_of(const ima_state& state) {
   std::vector<std::string> out;
+  if (!state.has_program)
+    out.emplace_back("the IMA log has no program, so the host does not count as measured; load an "
+                     "IMA policy on it");
   if (state.violations != 0)
     out.push_back(std::to_string(state.violations) +
                   " violations (files that were changed while they were measured), the first one "

@@ -30,6 +30,9 @@ struct ima_state {
   /// The policies of the other images that match the boot, and whether each accepts these entries
   /// too.
   std::map<crypto::sha256_digest, bool> other_policies = {};
+  /// The log has a file other than a kernel module. Under Secure Boot, the kernel measures modules
+  /// even without a policy.
+  bool has_program = false;
 };
 inline constexpr std::size_t other_ima_policies_max = 8;
 

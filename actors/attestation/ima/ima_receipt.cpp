@@ -10,7 +10,7 @@ namespace {
 
 /// Another one whenever entries are judged more strictly: what the old rules accepted counts no
 /// more.
-constexpr std::uint8_t receipt_version = 1;
+constexpr std::uint8_t receipt_version = 2;
 constexpr std::string_view receipt_key_label = "custos-ima-receipt-v1";
 constexpr std::size_t mac_bytes = 32;
 constexpr std::size_t receipt_bytes_max = 1024; ///< with every bank in both forms
@@ -42,6 +42,7 @@ std::string make_ima_receipt(byte_view challenge_key, const ima_state& state,
   out.octets(state.policy);
   for (const auto count : {state.entries, state.violations, state.first_violation, state.elsewhere})
     out.number(count, 8);
+  out(state.has_program);
   out.part(state.ak_name, 1);
   out.number(state.aggregates.size(), 1);
   for (const auto& a : state.aggregates) {
@@ -71,7 +72,7 @@ std::optional<ima_state> read_ima_receipt(byte_view challenge_key, std::string_v
   out.reset_count = static_cast<std::uint32_t>(in.number(4));
   if (in.number(4) != restart_count)
     return std::nullopt;
-  in(out.policy, out.entries, out.violations, out.first_violation, out.elsewhere);
+  in(out.policy, out.entries, out.violations, out.first_violation, out.elsewhere, out.has_program);
   out.ak_name = to_bytes(in.part(1));
   for (auto left = in.number(1); left > 0; --left) {
     const auto a = read_aggregate(in);

@@ -184,6 +184,8 @@ void write_ours(json::writer& w, const std::string& out, const token_claims& c) 
     w.name("secure_boot").boolean(*c.secure_boot);
   if (c.ima_entries)
     write_ima(w, out, c);
+  if (c.challenged && c.ima_entries)
+    w.name("challenged").number(*c.challenged);
   if (!c.accepted_boot.empty())
     w.name("accepted_boot").string(c.accepted_boot);
   if (c.in_initramfs)
@@ -318,6 +320,7 @@ result<void> read_counts(json::object& ours, token_claims& c) {
   CUSTOS_TRY(const auto restart, or_default(ours.optional_integer("restart_count", 0, count_max)));
   c.restart_count = static_cast<std::uint32_t>(restart);
   CUSTOS_TRY(c.secure_boot, ours.optional_boolean("secure_boot"));
+  CUSTOS_TRY(c.challenged, ours.optional_integer("challenged", 0, INT64_MAX / 2));
   CUSTOS_TRY(auto ima, ours.optional_child("ima"));
   if (ima) {
     CUSTOS_TRY(const auto entries, ima->integer("entries", 0, INT64_MAX / 2));

@@ -69,6 +69,8 @@ struct token_claims {
   std::optional<token_basis> basis;
   facts_ptr boot; ///< Nothing decides by these, so they are not read back.
   std::optional<protocol::image_coverage> coverage; ///< Likewise.
+  /// When the challenge was made. Only tokens with a claim about the running system have this.
+  std::optional<std::int64_t> challenged;
 };
 
 /// A private key ready to sign tokens.

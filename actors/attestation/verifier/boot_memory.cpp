@@ -71,13 +71,11 @@ result<boot_judgement> boot_memory::judge(const attested_boot& boot,
                                           const crypto::sha256_digest& event_log,
                                           const boot_policy& policy, const config_ptr& config) {
   forget_others(config);
-  if (judges_ima_ && (!boot.ima_log.empty() || boot.ima_first != 0))
-    return judge_boot(boot, policy, config->settings);
   const auto key = key_of(boot, event_log);
   if (const auto found = known_.find(key); found != known_.end())
     return found->second;
   CUSTOS_TRY(auto judged, judge_boot(boot, policy, config->settings));
-  if (judged.ima)
+  if (judged.has_tried_ima)
     return judged;
   if (known_.size() >= boots_max)
     known_.erase(known_.begin());
@@ -87,7 +85,8 @@ result<boot_judgement> boot_memory::judge(const attested_boot& boot,
 
 bool boot_memory::knows(const attested_boot& boot, const crypto::sha256_digest& event_log,
                         const config_ptr& config) {
-  return !judges_ima(config) && known_.contains(key_of(boot, event_log));
+  forget_others(config);
+  return known_.contains(key_of(boot, event_log));
 }
 
 refused_description boot_memory::change(const attested_boot& boot,

@@ -3,7 +3,7 @@
 // log with the same PCR values comes again and again. What was judged of them is remembered.
 //
 // Only what judge_boot() makes of nothing but the key below: evidence that was accepted, and that
-// has no IMA log or one that no image asks for, as most Linux hosts have. Everything that is about
+// no image with an IMA policy was tried for. Everything that is about
 // the host (ticket, keys, quote, clock, bindings) is judged each time, and so is that the quote
 // vouches for the values and that the log has the digest.
 

@@ -6,6 +6,9 @@ namespace custos::attestation {
 
 namespace {
 
+/// An image's policy may verify a signature for each entry. A host without IMA has one entry.
+constexpr std::size_t inline_judged_ima_bytes_max = 4096;
+
 template <class Evidence>
 Evidence under_name(Evidence e, std::string_view name) {
   if constexpr (std::same_as<Evidence, evidence>)
@@ -43,7 +46,7 @@ std::optional<result<attestation_granted>> inline_verifier::grant(const evidence
     const auto name = by.core.sender_of(e, *config);
     if (!config->hosts.contains(name))
       return std::nullopt; // it has to be bound first
-    if (!about.ima_log.empty() && by.core.judges_ima(config))
+    if (about.ima_log.size() > inline_judged_ima_bytes_max && by.core.judges_ima(config))
       return std::nullopt;
     return guarded([&] {
       return name == about.host ? by.core.grant(e, config, deps_.now())

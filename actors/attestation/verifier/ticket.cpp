@@ -13,6 +13,7 @@ namespace {
 constexpr std::uint8_t ticket_version = 2;
 constexpr std::size_t head_bytes = 1 + 8 + 8 + nonce_bytes;
 constexpr std::size_t ticket_bytes = head_bytes + 32;
+constexpr std::size_t made_bytes = 8;
 constexpr std::string_view epoch_label = "custos-ticket-epoch-v2";
 constexpr std::string_view mac_label = "custos-ticket-v2";
 
@@ -38,6 +39,8 @@ challenge make_ticket(byte_view challenge_key, std::int64_t now, std::uint32_t l
   challenge out;
   out.expires = now + life_s;
   out.nonce = crypto::random_bytes(nonce_bytes);
+  std::ranges::copy(encode_number<made_bytes>(static_cast<std::uint64_t>(now)),
+                    out.nonce.end() - made_bytes);
   octet_writer raw(ticket_bytes);
   raw.number(ticket_version, 1);
   raw.number(static_cast<std::uint64_t>(now / ticket_epoch_s), 8);
@@ -75,6 +78,10 @@ result<ticket> check_ticket(byte_view challenge_key, std::string_view text, std:
     e.retryable = true;
     return e;
   }
+  if (const auto made =
+          static_cast<std::int64_t>(decode_number(byte_view(out.nonce).last(made_bytes)));
+      made / ticket_epoch_s == epoch)
+    out.made = made;
   return out;
 }
 

@@ -3,7 +3,8 @@
 // node accepts a ticket of any other. The MAC's key changes every hour: it is derived from the
 // cluster's challenge key and the number of the hour (the epoch), so all nodes have it without a
 // word between them. Layout before base64url, version 2: version(1) || epoch(8, big-endian) ||
-// expires(8, big-endian, unix seconds) || nonce(32) || HMAC-SHA-256(32).
+// expires(8, big-endian, unix seconds) || nonce(32) || HMAC-SHA-256(32). The nonce ends with the
+// time at which it was made (8, big-endian, unix seconds).
 
 #include "adapters/crypto/crypto.hpp"
 #include "messages/attestation.hpp"
@@ -33,7 +34,8 @@ challenge make_ticket(byte_view challenge_key, std::int64_t now, const attestati
 
 struct ticket {
   nonce_value nonce{};
-  std::int64_t expires = 0; ///< by the clock of any node: later than its maker said
+  std::int64_t expires = 0;              ///< by the clock of any node: later than its maker said
+  std::optional<std::int64_t> made = {}; ///< The tickets of earlier releases have no such time.
 };
 /// Authentic, of an epoch that is taken and unexpired, or error.check "ticket-invalid" /
 /// "ticket-expired".

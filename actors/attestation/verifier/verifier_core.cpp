@@ -361,6 +361,8 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
   if (!clock)
     out->boot.findings.push_back({clock.failure().check, clock.failure().message});
   out->claims.nonce = to_bytes(byte_view(ticket.nonce));
+  out->claims.challenged =
+      ticket.made.value_or(ticket.expires - clock_skew_s_max - settings.challenge_life_s);
   out->claims.basis =
       token_basis{config->revision, image_digests_.of(out->image), known->finding->basis};
   out->claims.expires = now + settings.token_life_s;
@@ -474,7 +476,7 @@ result<attestation_granted> verifier_core::issue(const appraisal& found, const e
   claims.boot = found.boot.facts;
   if (claims.boot && !claims.accepted_boot.empty())
     claims.coverage = protocol::coverage_of_own_boot(*claims.coverage, *claims.boot);
-  if (found.boot.ima) {
+  if (found.is_measured()) {
     claims.ima_entries = found.boot.ima->state.entries;
     claims.ima_ignored = found.image->ima->ignored;
   }

@@ -44,6 +44,12 @@ struct appraisal {
   bool unbound = false;
   /// All is well so far, and more of the IMA log is to come: a receipt is due, and no token.
   bool partial = false;
+
+  /// Returns whether the host has earned the claim `ima`. An initramfs runs only what the image
+  /// covers, and most policies are loaded after it.
+  [[nodiscard]] bool is_measured() const {
+    return boot.ima && (boot.ima->state.has_program || claims.in_initramfs);
+  }
 };
 
 /// What all verifiers of a node share.
@@ -85,7 +91,7 @@ public:
   /// Both, for a host that is bound, or need not be.
   result<attestation_granted> grant(const evidence& e, const config_ptr& config, std::int64_t now);
   /// The same if this verifier has accepted that log with these PCR values, the node keeps it
-  /// as the host's evidence or has no room for that of a new boot, and no image demands an IMA log.
+  /// as the host's evidence or has no room for that of a new boot, and its boot needs no IMA log.
   /// Otherwise nothing, and nothing was done: the ticket is still good.
   std::optional<result<attestation_granted>> grant(const evidence_by_digest& e,
                                                    const config_ptr& config, std::int64_t now);

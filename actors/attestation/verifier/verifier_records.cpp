@@ -76,10 +76,10 @@ void verifier_core::note(const evidence& e, const progress& reached,
     v.firmware = outcome->boot.firmware;
     v.in_initramfs = outcome->claims.in_initramfs;
     v.secure_boot = outcome->boot.secure_boot;
-    if (outcome->boot.ima) {
+    if (outcome->is_measured())
       v.ima_entries = outcome->boot.ima->state.entries;
+    if (outcome->boot.ima)
       shared_.hosts->remember_ima(e.host, outcome->boot.ima->state);
-    }
   } else {
     const auto& why = outcome.failure();
     v.check = reason_of(why);

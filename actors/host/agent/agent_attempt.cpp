@@ -134,6 +134,7 @@ async<> agent_core::enrol() {
 
 /// Gets a challenge, has the TPM quote it, and returns the node's answer to the evidence.
 async<attestation_granted> agent_core::prove_boot() {
+  challenged_at_ = actor_.now();
   auto answer = co_await ask_attester("/attestation/v1/challenges", "{}", patience);
   CUSTOS_CO_TRY(const auto c, read_answer(std::move(answer), gateway::decode_challenge));
   challenger_ = attester_;
@@ -154,6 +155,8 @@ async<attestation_granted> agent_core::prove_boot() {
     wanted.ima_first = judged_.entries;
     wanted.ima_resets = judged_.resets;
   }
+  if (deps_.ima_growth)
+    quoted_growth_ = deps_.ima_growth();
   CUSTOS_CO_TRY(auto q, co_await ask_tpm(actor_.quote, wanted));
   status_.boot = q.boot;
   status_.boot_state = q.boot_state;
@@ -229,6 +232,8 @@ result<void> agent_core::accept_token(attestation_granted g) {
     deps_.publish(g.reporting_token);
   token_ = std::move(g.token);
   token_expires_ = g.expires;
+  token_challenged_at_ = challenged_at_;
+  watch_ima_log(g.ima_entries != 0);
   status_.state = "attested";
   status_.image = g.image;
   status_.image_version = g.image_version;

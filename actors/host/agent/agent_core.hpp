@@ -16,6 +16,8 @@
 #include "actors/host/agent/node_caller.hpp"
 #include "actors/host/agent/service_clients.hpp"
 
+#include <set>
+
 namespace custos::host {
 
 struct agent_settings {
@@ -30,6 +32,8 @@ struct agent_settings {
   /// If set, a token for reporting to others is asked for, too, and comes here; an empty one when
   /// the last one no longer says the truth.
   std::function<void(const std::string& token)> publish;
+  /// Returns a number that changes when the IMA log grows. It is empty in an initramfs.
+  std::function<std::uint64_t()> ima_growth;
 };
 
 class agent_core {
@@ -110,6 +114,14 @@ private:
   void drop_token();
   void report();
 
+  // agent_freshness.cpp: attestations that keep claims about the running system true
+  void watch_ima_log(bool is_judged);
+  void look_at_ima_log();
+  /// Attests first if the provider of this call is known to refuse a token of the current age.
+  void refresh_before(const std::string& path);
+  /// Attests if newer evidence may cure the gate's refusal, and returns whether it may.
+  bool refresh_after(const std::string& path, const error& refusal, const std::string& token);
+
   // agent_attempt.cpp: the steps of one attempt
   async<> attempt();
   async<> ensure_enrolment();
@@ -153,6 +165,12 @@ private:
   std::string token_;
   std::string token_group_; ///< of the service that granted it
   std::int64_t token_expires_ = 0;
+  node_caller::time_point challenged_at_;       ///< When the latest challenge was asked for.
+  node_caller::time_point token_challenged_at_; ///< The same for the challenge of the token.
+  std::uint64_t quoted_growth_ = 0;             ///< ima_growth() before the latest quote.
+  bool watches_ima_ = false;
+  bool has_ima_timer_ = false;
+  std::set<std::string> paths_for_recent_tokens_;
   host_status status_;
   std::vector<reply<host_status>> waiting_;
   std::optional<predicted_boot> next_boot_; ///< announced, and not answered yet

@@ -2,6 +2,7 @@
 
 #include "actors/host/agent/agent_core.hpp"
 #include "actors/host/agent/transport.hpp"
+#include "messages/checks.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/protocol/gateway/unsure_answer.hpp"
 #include "messages/protocol/gateway/wire.hpp"
@@ -34,6 +35,7 @@ async<key_service_answer> agent_core::call_service(call_key_service call) {
   if (status_.state == "attested" && status_.error.empty() && !has_token() &&
       !std::exchange(replacing_token_, true))
     begin();
+  refresh_before(call.path);
   std::optional<error> refusal; // the gate's answer to the first try
   while (true) {
     if (replacing_token_)
@@ -60,7 +62,12 @@ async<key_service_answer> agent_core::call_service(call_key_service call) {
       co_return key_service_answer{response.body, gateway::may_be_behind(response)};
     }
     auto e = http::error_of(response);
-    if (wants_new_token(e) && token == token_)
+    if (!refusal && refresh_after(call.path, e, token)) {
+      refusal = std::move(e);
+      continue;
+    }
+    // A token that is too old for one provider is still good for the others.
+    if (wants_new_token(e) && token == token_ && e.check != checks::gate_recent)
       replace_token(e);
     if (refusal || !is_worth_repeating(e))
       co_return e;

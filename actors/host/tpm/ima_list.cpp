@@ -1,6 +1,9 @@
 #include "actors/host/tpm/ima_list.hpp"
 
+#include "adapters/files/files.hpp"
 #include "adapters/ima/ima.hpp"
+#include "adapters/text/characters.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 #include <unistd.h>
@@ -13,6 +16,16 @@ namespace {
 constexpr std::size_t skipped_bytes = 1U << 20U;
 
 } // namespace
+
+std::uint64_t growth_of_ima_list(const std::filesystem::path& file) {
+  constexpr std::size_t count_bytes_max = 32;
+  if (const auto count = files::read_file(file.parent_path() / "runtime_measurements_count",
+                                          count_bytes_max, "the count of IMA entries"))
+    return text::number_of<std::uint64_t>(text::trimmed(as_text(*count), "\n")).value_or(0);
+  std::error_code missing; // Only a copy of the list has a size.
+  const auto size = std::filesystem::file_size(file, missing);
+  return missing ? 0 : size;
+}
 
 bool ima_list::exists() const {
   std::error_code ignored;

@@ -20,6 +20,10 @@ struct ima_part {
   bool more = false;       ///< the list goes on behind them
 };
 
+/// Returns a number that changes when the list in this file grows, without reading the list. It is
+/// 0 if there is no list.
+std::uint64_t growth_of_ima_list(const std::filesystem::path& file);
+
 class ima_list {
 public:
   /// `file`: binary or ASCII; may be empty.

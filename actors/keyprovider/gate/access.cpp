@@ -87,12 +87,14 @@ bool is_member(const host_group& group, const std::string& host) {
 }
 
 std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapshot& config,
-                                   const token_facts& facts) {
+                                   const token_facts& facts, claims_checked which) {
   if (!names_image(rule, config.base_images, facts.image))
     return unmet_part{"images", {}, facts.image};
   if (!is_among(rule, config.host_groups, facts.host))
     return unmet_part{"hosts", {}, facts.host};
   for (const auto& [claim, accepted] : rule.claims) {
+    if (which == claims_checked::of_boot && claim == "ima")
+      continue;
     const auto value = claim == "tpm" ? trust_in_tpm(facts, config) : value_of(claim, facts);
     if (claim != "phase" && (value.empty() || !has(accepted, value)))
       return unmet_part{"claims", claim, value};

@@ -24,9 +24,12 @@ struct unmet_part {
   std::string_view claim = {}; ///< of claims: which
   std::string_view value = {}; ///< what the token says there; empty: nothing
 };
+/// `of_boot` leaves out the claims about the running system.
+enum class claims_checked : std::uint8_t { all, of_boot };
 /// Nothing: the rule lets the host pass. The parts are of the arguments.
 std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapshot& config,
-                                   const token_facts& facts);
+                                   const token_facts& facts,
+                                   claims_checked which = claims_checked::all);
 
 /// The rule's claim "phase" lets a host in this phase of its boot open keys. It is no part of
 /// lets_pass(): the running system makes and rewraps the keys that only its initramfs may open.

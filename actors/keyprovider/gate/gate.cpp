@@ -3,6 +3,7 @@
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/gate/refusal.hpp"
+#include "actors/keyprovider/gate/running_system.hpp"
 #include "adapters/jose/jose.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
@@ -128,8 +129,10 @@ result<void> check_boot(const token_facts& facts, const std::optional<host_obser
 /// Step 4. A provider that is not there and one that is not allowed are not told apart: whoever may
 /// not use a provider does not learn that it exists.
 result<void> check_access(const token_facts& facts, const std::string& provider,
-                          const config_snapshot& config) {
+                          const config_snapshot& config, std::int64_t now) {
   const auto found = config.key_providers.find(provider);
+  if (found != config.key_providers.end())
+    CUSTOS_CHECK(check_running_system(found->second.access, config, facts, now));
   if (found == config.key_providers.end() || !lets_pass(found->second.access, config, facts))
     return refusal(errc::forbidden, "gate-access",
                    "there is no provider of that name that this host and image may use");
@@ -342,7 +345,7 @@ result<grant> gate::checks_with_provider(const key_caller& caller, const std::st
                                          const config_ptr& config, std::int64_t now,
                                          std::uint64_t calls) {
   CUSTOS_TRY(verdict * v, checks_before_access(caller, config, now));
-  CUSTOS_CHECK(check_access(v->facts, provider, *config));
+  CUSTOS_CHECK(check_access(v->facts, provider, *config, now));
   const auto& limits = config->key_providers.find(provider)->second.limits; // it is there
   CUSTOS_CHECK(check_rate(v->facts.host, provider, rate_of(limits), now, calls));
   return grant{v->facts.host,

@@ -52,10 +52,12 @@ std::optional<token_facts> simulated_token(token_facts token,
   if (found == config.base_images.end())
     return std::nullopt;
   const auto& image = *found.shared();
+  const bool measures_nothing = token.image == image.name && !token.ima_entries;
   token.image = image.name;
   token.image_version = image.version;
   token.secure_boot = image.secure_boot ? std::optional(image.secure_boot->enabled) : std::nullopt;
-  token.ima_entries = image.ima ? std::optional<std::uint64_t>(0) : std::nullopt;
+  token.ima_entries =
+      image.ima && !measures_nothing ? std::optional<std::uint64_t>(0) : std::nullopt;
   return token;
 }
 

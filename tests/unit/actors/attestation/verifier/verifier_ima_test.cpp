@@ -71,6 +71,31 @@ protected:
   std::vector<std::size_t> ends; ///< of the entries
 };
 
+TEST_F(ima_evidence_test, a_log_without_a_program_does_not_count_as_measured) {
+  const auto has_claim = [](const result<attestation_granted>& granted) {
+    const auto claims = granted.value().token.substr(granted->token.find('.') + 1);
+    const auto text = crypto::from_base64url(claims.substr(0, claims.find('.')));
+    return as_text(text.value()).find(R"("ima":{)") != std::string_view::npos;
+  };
+  const auto aggregate = to_bytes(ima::parse(sha256.log.binary())->entries.front().digest);
+  sha256 = custos::test::kernel();
+  sha384 = custos::test::kernel{hash_alg::sha384};
+  ends.clear();
+  const auto measure = [this](const auto& what) {
+    what(sha256);
+    what(sha384);
+    ends.push_back(sha256.log.binary().size());
+  };
+  measure([&](auto& k) { k.boot_aggregate(aggregate); });
+  EXPECT_FALSE(has_claim(judged_elsewhere(sent(0, 1))));
+  measure([](auto& k) { k.file("/usr/lib/modules/6.1/ext4.ko.xz", as_bytes("ext4")); });
+  EXPECT_FALSE(has_claim(judged_elsewhere(sent(0, 2)))) << "Secure Boot alone measures modules";
+  run_files(1);
+  const auto measured = judged_elsewhere(sent(0, 3));
+  EXPECT_TRUE(has_claim(measured));
+  EXPECT_TRUE(has_claim(judged_elsewhere(sent(3, 3, measured->ima_receipt))));
+}
+
 TEST_F(ima_evidence_test, a_receipt_counts_at_every_node) {
   const auto first = judged_elsewhere(sent(0, ends.size()));
   ASSERT_TRUE(first) << first.failure().message;
