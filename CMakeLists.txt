@@ -127,7 +127,8 @@ custos_room(eventlog adapters/eventlog USES json PRECOMPILED json_headers)
 custos_room(ima adapters/ima USES eventlog PRECOMPILED json_headers)
 custos_room(bootloader adapters/bootloader USES eventlog files PRECOMPILED json_headers)
 custos_room(initramfs adapters/initramfs USES files octets PRECOMPILED standard_headers)
-custos_room(archive adapters/archive USES text PRIVATE LibArchive::LibArchive PRECOMPILED standard_headers)
+custos_room(debian adapters/debian USES crypto PRECOMPILED standard_headers)
+custos_room(archive adapters/archive USES crypto PRIVATE LibArchive::LibArchive PRECOMPILED standard_headers)
 custos_room(luks adapters/luks USES files json PRIVATE PkgConfig::CRYPTSETUP PRECOMPILED json_headers)
 custos_room(rocksdb adapters/rocksdb USES files octets PRIVATE RocksDB::rocksdb-shared
   PRECOMPILED standard_headers)
@@ -159,7 +160,7 @@ file(READ "${contract}" CUSTOS_CONTRACT)
 configure_file(cmake/contract.cpp.in contract.cpp @ONLY)
 target_sources(custos_coordinator PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/contract.cpp")
 # cluster/link/ speaks TLS itself: docs/decisions/0012.
-custos_room(cluster cluster USES archive configuration etcd ima rocksdb worker PRIVATE OpenSSL::SSL
+custos_room(cluster cluster USES archive configuration debian etcd ima rocksdb worker PRIVATE OpenSSL::SSL
   PRECOMPILED json_headers)
 
 # What custos-load is made of.
@@ -177,7 +178,7 @@ if(CUSTOS_WITH_CAF)
     PRECOMPILED caf_headers)
   custos_room(coordinator_program runtime/coordinator USES coordinator replication
     PRECOMPILED caf_headers)
-  custos_room(host_program runtime/host USES disks host server PRECOMPILED caf_headers)
+  custos_room(host_program runtime/host USES debian disks host server PRECOMPILED caf_headers)
   custos_room(integration_programs runtime/integrations USES integrations program
     PRECOMPILED json_headers)
   # What `custos` is made of. It waits for people and servers, and with less optimising it is compiled in

@@ -507,7 +507,7 @@ int run(int argc, const char* const* argv) {
         add_event_commands,     vcenter::add_commands,     add_demo_command,
         add_init_command,       add_restore_command,       add_recover_command,
         add_node_join_command,  add_login_commands,        add_undo_command,
-        add_password_commands})
+        add_password_commands,  add_software_commands})
     add(commands);
   app.app().require_subcommand(0, 1);
   if (const auto code = app.parse(argc, argv))

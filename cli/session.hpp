@@ -239,6 +239,7 @@ void add_undo_command(command_set& commands);
 void add_audit_changes_command(command_set& commands);
 void add_host_life_commands(command_set& commands);
 void add_provider_why_command(command_set& commands);
+void add_software_commands(command_set& commands);
 
 /// A member of an answer; null if it is no object or has none of that name.
 const boost::json::value* member_of(const boost::json::value& answer, std::string_view name);

@@ -1,13 +1,14 @@
 # Links the C++ libraries statically, so that one build runs on every distribution (docs/decisions/0043).
 # Only glibc, libgcc_s, OpenSSL, tpm2-tss and libcryptsetup come from the system.
 
-foreach(name archive boost_container boost_json bz2 jemalloc_pic lz4 nghttp2 rocksdb snappy yaml-cpp z zstd)
+foreach(name archive boost_container boost_json bz2 jemalloc_pic lz4 lzma nghttp2 rocksdb snappy yaml-cpp z zstd)
   find_library(static_${name} lib${name}.a REQUIRED)
 endforeach()
 custos_replace_library(Boost::container "${static_boost_container}")
 custos_replace_library(Boost::json "${static_boost_json}")
 custos_replace_library(yaml-cpp "${static_yaml-cpp}")
-custos_replace_library(LibArchive::LibArchive "${static_archive}" "${static_z}")
+custos_replace_library(LibArchive::LibArchive "${static_archive}" "${static_z}" "${static_lzma}"
+  "${static_zstd}" "${static_bz2}")
 custos_replace_library(RocksDB::rocksdb-shared "${static_rocksdb}"
   "${static_snappy}" "${static_lz4}" "${static_zstd}" "${static_bz2}" "${static_z}")
 set(NGHTTP2 "${static_nghttp2}")

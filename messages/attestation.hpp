@@ -3,6 +3,7 @@
 
 #include "messages/bytes.hpp"
 #include "messages/next_boot.hpp"
+#include "messages/software_standing.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -41,6 +42,7 @@ struct challenge {
   std::vector<std::uint16_t> banks = {};
   bool takes_next_boot = false; ///< the node judges the member `next_boot` of evidence
   bool takes_boot_menu = false; ///< Older nodes refuse an announcement that has a `menu`.
+  bool judges_software = false; ///< All nodes take the member `software_receipt` of evidence.
 };
 
 /// The value of one PCR as the host read it.
@@ -49,6 +51,8 @@ struct pcr_value {
   std::uint32_t pcr = 0;
   bytes value;
 };
+
+inline constexpr std::size_t software_receipt_bytes_max = 64U << 10U;
 
 /// POST /attestation/v1/tokens, decoded.
 struct evidence {
@@ -68,6 +72,8 @@ struct evidence {
   std::string ima_receipt = {}; ///< of a node: it judged the entries that are left out
   bool ima_more = false;        ///< the IMA log goes on behind `ima_log`: a receipt is asked for
   std::optional<predicted_boot> next_boot = {}; ///< announced, where the node takes that
+  /// If this is set, the host asks for a verdict on its software. It is empty for a whole log.
+  std::optional<std::string> software_receipt = {};
 };
 
 struct attestation_granted {
@@ -84,6 +90,9 @@ struct attestation_granted {
   host_id host = {}; ///< The name in the token, for the audit log. It is not sent.
   /// True if the image lists initrds that mark no phase, and this boot's is known to be one.
   bool knows_unmarked_initrd = false;
+  std::optional<software_standing> software = {}; ///< It is set if the evidence has asked for it.
+  /// As `ima_receipt`. It is empty after a renewal, and if the next evidence needs the whole log.
+  std::string software_receipt = {};
 };
 
 } // namespace custos

@@ -68,6 +68,7 @@ constexpr auto check_table = std::to_array<check_row>({
     {checks::gate_access, concern::access_rule, lasting, check_remedy::widen_rule},
     {"gate-machine", concern::access_rule, lasting},
     {checks::gate_phase, concern::access_rule, lasting},
+    {checks::gate_software, concern::access_rule, lasting},
 
     {"encryption-key", concern::key, lasting},
     {"key-not-activated", concern::key, lasting},
@@ -75,6 +76,7 @@ constexpr auto check_table = std::to_array<check_row>({
     {"key-owner", concern::key, lasting},
     {checks::key_revoked, concern::key, lasting},
     {"key-unusable", concern::key, lasting},
+    {checks::package_refused, concern::key, lasting},
     {"primary-key-not-backed-up", concern::key, lasting},
     {"primary-key-state", concern::key, lasting},
     {"primary-key-unknown", concern::key, lasting},

@@ -25,6 +25,8 @@ struct checks {
   static constexpr std::string_view gate_host = "gate-host";
   static constexpr std::string_view gate_phase = "gate-phase";
   static constexpr std::string_view gate_recent = "gate-recent";
+  static constexpr std::string_view gate_software = "gate-software";
+  static constexpr std::string_view package_refused = "package-refused";
   static constexpr std::string_view host_binding = "host-binding";
   static constexpr std::string_view host_not_admitted = "host-not-admitted";
   static constexpr std::string_view host_quarantined = "host-quarantined";

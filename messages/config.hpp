@@ -5,6 +5,7 @@
 
 #include "messages/bytes.hpp"
 #include "messages/object_index.hpp"
+#include "messages/software.hpp"
 
 #include <cstdint>
 #include <map>
@@ -299,8 +300,8 @@ struct access_rule {
   std::vector<std::string> host_patterns = {}; ///< '*' stands for any characters: "web-*"
   /// Values that are accepted, by name of a claim of the token: "image_version"; "secure_boot"
   /// and "ima" ("true", "false"); "status" ("affirming", "warning"); "phase" ("initramfs",
-  /// "system"), which only `decrypt` asks for; "tpm" ("maker", "listed", "token"). A token without
-  /// the claim does not pass.
+  /// "system"), which only `decrypt` asks for; "tpm" ("maker", "listed", "token"); "software"
+  /// ("packaged"). A token without the claim does not pass.
   std::map<std::string, std::vector<std::string>> claims = {};
   /// Names of host groups; one that is not there has no hosts.
   std::vector<std::string> host_groups = {};
@@ -606,6 +607,11 @@ struct config_snapshot {
   object_index<host_quarantine> quarantines;
   object_index<accepted_key> accepted_keys;
   object_index<key_policy> key_policies;
+  object_index<software_source> software_sources;
+  object_index<software_ban> software_bans;
+  object_index<software_allowance> software_allowances;
+  object_index<software_package, host_shards> software_packages;
+  software_index software; ///< It points into `software_packages`.
   cluster_version version;
   /// The same objects as above, by the bytes of each endorsement key's digest.
   object_index<host_binding, host_shards> hosts_by_key;

@@ -10,13 +10,14 @@ namespace custos {
 namespace {
 
 /// By number.
-constexpr std::array<std::string_view, 21> kind_names{
-    "tpm-cas",         "endorsement-keys", "base-images", "settings",
-    "key-providers",   "principals",       "hosts",       "token-keys",
-    "denials",         "data-keys",        "host-groups", "consumer-principals",
-    "cluster-version", "host-boots",       "key-holders", "key-revocations",
-    "withdrawals",     "rekeys",           "quarantines", "accepted-keys",
-    "key-policy"};
+constexpr std::array<std::string_view, 25> kind_names{
+    "tpm-cas",          "endorsement-keys", "base-images",   "settings",
+    "key-providers",    "principals",       "hosts",         "token-keys",
+    "denials",          "data-keys",        "host-groups",   "consumer-principals",
+    "cluster-version",  "host-boots",       "key-holders",   "key-revocations",
+    "withdrawals",      "rekeys",           "quarantines",   "accepted-keys",
+    "key-policy",       "software-sources", "software-bans", "software-allowances",
+    "software-packages"};
 static_assert(kind_names.size() == static_cast<std::size_t>(last_object_kind));
 
 } // namespace

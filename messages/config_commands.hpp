@@ -33,13 +33,18 @@ enum class object_kind : std::uint8_t {
   quarantine,   ///< by host: not in the fingerprint
   accepted_key, ///< not in the fingerprint
   key_policy,   ///< one object, named "policy": not in the fingerprint
+  software_source,
+  software_ban,
+  software_allowance,
+  software_package, ///< not in the fingerprint
 };
-inline constexpr object_kind last_object_kind = object_kind::key_policy;
+inline constexpr object_kind last_object_kind = object_kind::software_package;
 
 /// As in API paths: "tpm-cas", "endorsement-keys", "base-images", "settings", "key-providers",
 /// "principals", "hosts", "token-keys", "denials", "data-keys", "host-groups",
 /// "consumer-principals", "cluster-version", "host-boots", "key-holders", "key-revocations",
-/// "withdrawals", "rekeys", "quarantines", "accepted-keys", "key-policy".
+/// "withdrawals", "rekeys", "quarantines", "accepted-keys", "key-policy", "software-sources",
+/// "software-bans", "software-allowances", "software-packages".
 std::string_view to_string(object_kind kind);
 /// Whether the cluster itself writes these objects, and nobody else may.
 constexpr bool is_made_by_cluster(object_kind kind) {
@@ -49,6 +54,10 @@ constexpr bool is_made_by_cluster(object_kind kind) {
 /// Returns whether these objects belong to the list of accepted keys, which has routes of its own.
 constexpr bool is_of_key_list(object_kind kind) {
   return kind == object_kind::accepted_key || kind == object_kind::key_policy;
+}
+/// Returns whether these objects decide which software is trusted.
+constexpr bool is_of_software(object_kind kind) {
+  return kind >= object_kind::software_source && kind <= object_kind::software_package;
 }
 std::optional<object_kind> object_kind_of(std::string_view text);
 

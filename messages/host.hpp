@@ -6,6 +6,7 @@
 #include "messages/bytes.hpp"
 #include "messages/host_services.hpp"
 #include "messages/secrets/secret_bytes.hpp"
+#include "messages/software_standing.hpp"
 #include "messages/stated_cause.hpp"
 
 #include <cstdint>
@@ -159,6 +160,7 @@ struct host_status {
   std::optional<stated_cause> cause = {}; ///< The cause of `error`.
   std::string tpm_fingerprint = {}; ///< Of the endorsement key in use, once the agent has read it.
   bytes boot_state = {};            ///< As in the last quote_made.
+  std::optional<software_standing> software = {}; ///< As in the last attestation_granted.
 };
 
 /// For local consumers.
@@ -195,11 +197,13 @@ struct call_key_service {
   std::string path;   ///< "/keys/v1/..."
   std::string body;
   std::string label = {}; ///< As in request_key.
+  std::string node = {};  ///< If this is not empty, only the node with this URL is asked.
 };
 /// Of an answer with status 200; any other one is an error.
 struct key_service_answer {
   std::string body;
   bool is_unsure = false; ///< The node may be behind, so its answer must not end a kept key.
+  std::string node = {};  ///< The URL of the node that has answered.
 };
 
 /// The background rewrap of ciphertexts on this host. Times in unix seconds, 0: never.

@@ -79,6 +79,8 @@ struct host_verdict {
   std::optional<boot_change> granted_again = {};
   /// The digest of the endorsement key, if the evidence was authentic. It is stored, but not sent.
   bytes tpm = {};
+  /// The software of accepted evidence. host_table::settle() moves it into the host's record.
+  std::shared_ptr<const software_state> software = {};
 };
 
 /// Everything kept of a host in memory. Beside it, on disk, its last evidence.
@@ -101,6 +103,7 @@ struct host_record {
   std::int64_t boots_left = 0; ///< The number of accepted boots before that one.
   /// The host has had a boot since its last acceptance that this node has not seen.
   bool has_missed_boot = false;
+  std::shared_ptr<const software_record> software = {}; ///< Null if the host has sent no such log.
 };
 
 /// A page of records, by host id, after this one.

@@ -12,7 +12,7 @@ namespace custos {
 /// POST /attestation/v1/tokens/by-digest, decoded. It names its boot log instead of carrying it,
 /// which saves nine tenths of the octets.
 struct evidence_by_digest {
-  evidence rest; ///< without `event_log` and `ima_log`
+  evidence rest; ///< without `event_log`, and with `ima_log` only for a verdict on software
   std::array<std::uint8_t, 32> event_log_sha256{};
 };
 
@@ -24,9 +24,9 @@ struct renewal {
 };
 
 /// Whether the evidence asks for no more than a token: it announces no boot, and is no part of a
-/// longer IMA log.
+/// longer IMA log that an image judges.
 inline bool stands_alone(const evidence& e) {
-  return e.ima_first == 0 && !e.ima_more && !e.next_boot;
+  return (e.ima_first == 0 || e.software_receipt) && !e.ima_more && !e.next_boot;
 }
 
 } // namespace custos

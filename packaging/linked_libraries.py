@@ -20,6 +20,7 @@ LIBRARIES = {
     "libcli11-dev": r" CLI::",
     "libjemalloc-dev": r" je_",
     "liblz4-dev": r" LZ4_",
+    "liblzma-dev": r" lzma_code$",
     "libnghttp2-dev": r" nghttp2_",
     "libprotozero-dev": r" protozero::",
     "librocksdb-dev": r" rocksdb::",

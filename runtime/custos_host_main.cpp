@@ -9,6 +9,7 @@
 #include "runtime/host/disks/disk_commands.hpp"
 #include "runtime/host/host_process.hpp"
 #include "runtime/host/inspect.hpp"
+#include "runtime/host/software/software_commands.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/option_values.hpp"
@@ -61,6 +62,7 @@ public:
         is_rewrapped);
     root::add_commands(std::bind_front(&commands::add, this), agent_, options);
     add_vm();
+    add_software();
   }
 
   /// The exit code of the command that was given, if one was.
@@ -190,6 +192,37 @@ private:
     add_to_vm("list", "Show which machines are encrypted, and list any unencrypted parts");
   }
 
+  void add_software() {
+    auto* const group = app_.app().add_subcommand(
+        "software", "Prove to the site that this host runs only packaged software");
+    group->fallthrough()->configurable(false)->require_subcommand(1);
+    const auto add_to_group = [this, group](const char* name, const char* description,
+                                            std::function<result<int>()> what) {
+      auto* const c = group->add_subcommand(name, description)->fallthrough()->configurable(false);
+      commands_.emplace_back(c, std::move(what));
+      return c;
+    };
+    for (auto* const c :
+         {add_to_group("on",
+                       "Upload the installed packages, and measure all code from the next boot on",
+                       [this] { return start_measuring(agent_, for_software_); }),
+          add_to_group("off", "Stop uploading packages, and stop measuring at the next boot",
+                       [this] { return stop_measuring(for_software_); })})
+      c->add_flag("--no-rebuild", for_software_.keeps_initramfs,
+                  "Leave it to you to rebuild the initramfs");
+    auto* const c = add_to_group(
+        "upload",
+        "Upload the installed packages that the site lacks; exit code 0 if it then has all",
+        [this] { return upload_software(agent_, for_software_); });
+    auto* const for_apt = c->add_flag(
+        "--from-apt", for_software_.is_from_apt,
+        "For apt's hook: upload the files that standard input names, or keep them for later");
+    c->add_flag("--if-needed", for_software_.only_if_needed,
+                "For the timer: upload what was kept, and search further only if the host has "
+                "foreign files")
+        ->excludes(for_apt);
+  }
+
   void add_get_key() {
     auto* const c =
         add("get-key", "Open the key of a ciphertext file, or create a new key", [this] {
@@ -296,6 +329,7 @@ private:
   join_options for_join_;
   announce_options for_announce_;
   vm_options for_vm_;
+  software_options for_software_;
   std::string event_log_;
   std::string boot_ = "/boot";
   std::string esp_ = "/boot/efi";
@@ -369,7 +403,7 @@ void keep_list_values(CLI::App& app, std::span<char*> arguments) {
            argument.starts_with("--addresses") || argument == "--rewrap";
   };
   if (std::ranges::any_of(arguments, is_list))
-    for (const auto* const name : {"bind", "unbind", "token"})
+    for (const auto* const name : {"bind", "unbind", "token", "software"})
       app.get_subcommand(name)->disabled();
 }
 

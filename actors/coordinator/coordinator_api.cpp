@@ -170,6 +170,7 @@ operations all_operations(const rooms& in) {
                           add_authority_host_operations,
                           add_principal_operations,
                           add_configuration_operations,
+                          add_software_operations,
                           add_endorsement_operations,
                           add_attestation_settings_operations,
                           add_denial_operations,

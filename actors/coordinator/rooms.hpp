@@ -58,6 +58,7 @@ void add_authority_cluster_operations(operations& to, const rooms& in);
 void add_authority_host_operations(operations& to, const rooms& in);
 void add_principal_operations(operations& to, const rooms& in);
 void add_configuration_operations(operations& to, const rooms& in);
+void add_software_operations(operations& to, const rooms& in);
 void add_undo_operations(operations& to, const rooms& in);
 
 // Attestation.

@@ -73,6 +73,7 @@ node_api::node_api(node_ports ports)
   add_membership_routes();
   add_rekey_routes();
   add_key_list_routes();
+  add_software_routes();
   add_well_known_routes();
   add_audit_reads(router_, "/audit/v1", ports_.audit_log, http::problem);
   add_audit_copy_routes();

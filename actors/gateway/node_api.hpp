@@ -54,6 +54,7 @@ private:
   void add_backup_routes();
   void add_rekey_routes();
   void add_key_list_routes();
+  void add_software_routes();
   void add_membership_routes();
   void add_well_known_routes();
   void add_status_routes();

@@ -168,6 +168,12 @@ struct key_register_ports {
   std::function<void(crypto::wiped_text entries, callback<std::string>)> receive;
 };
 
+/// A call of messages/protocol/software/upload.hpp.
+struct upload_call {
+  key_caller caller;
+  std::string name, body;
+};
+
 /// The parts of a backup that earlier releases of `custos` cannot read.
 struct backup_parts {
   bool key_register = false;
@@ -214,6 +220,7 @@ struct node_ports {
   audit_source audit_log;
   audit_copy_ports audit_copies;
   key_register_ports key_register;
+  port<upload_call, std::string> upload; ///< It passes the caller through the gate first.
   /// Whether the audit log takes records: nothing is granted without. May be empty.
   std::function<bool()> audit_writable;
   /// Returns whether another node has changes that this one should have by now.

@@ -16,7 +16,11 @@ inline constexpr std::uint32_t quoted_pcrs = 0xFBFF;
 class boot_record {
 public:
   /// Replays the log; the hosts quote all its banks. Fails if the log is not one.
-  static result<boot_record> of(bytes event_log);
+  /// With an IMA log, they also quote PCR 10, and ask for a verdict on their software.
+  static result<boot_record> of(bytes event_log, byte_view ima_log = {});
+
+  /// Returns the members of evidence for that verdict, each with a comma, or an empty text.
+  [[nodiscard]] std::string software_members(const std::string& receipt) const;
 
   [[nodiscard]] const bytes& event_log() const { return event_log_; }
   [[nodiscard]] const std::vector<pcr_value>& values() const { return values_; }
@@ -37,6 +41,8 @@ private:
   bytes digest_;
   std::string json_;
   std::string json_by_digest_;
+  std::string ima_log_; ///< base64url
+  std::size_t ima_entries_ = 0;
 };
 
 } // namespace custos::load

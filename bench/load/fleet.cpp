@@ -168,7 +168,11 @@ result<fleet> fleet::open(const std::filesystem::path& folder, const fleet_use& 
   out.cluster_.assign(cluster.begin(), cluster.end());
   CUSTOS_TRY(const auto content, read_fleet_file(folder / hosts_file, "hosts"));
   CUSTOS_TRY(auto log, files::read_file(folder / log_file, event_log_bytes_max, "reading"));
-  CUSTOS_TRY(auto record, boot_record::of(std::move(log)));
+  bytes ima_log;
+  if (const auto file = folder / "ima-log.bin"; std::filesystem::exists(file)) {
+    CUSTOS_TRY(ima_log, files::read_file(file, event_log_bytes_max, "reading"));
+  }
+  CUSTOS_TRY(auto record, boot_record::of(std::move(log), ima_log));
   const auto booted = std::make_shared<const boot_record>(std::move(record));
   byte_view rest = content;
   CUSTOS_TRY(const auto names, take_sized(rest));

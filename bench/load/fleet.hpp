@@ -4,6 +4,7 @@
 //
 //     ek-ca.pem      for `custos trust add-ca`
 //     event-log.bin  for `custos image export --event-log`
+//     ima-log.bin    if somebody adds it, the hosts have measured this software
 //     hosts.bin      private keys and certificates; written once
 //     enrolled.bin   certificates of attestation keys, from one cluster
 //     runs.bin       how often the fleet was opened: every run is a new boot of all hosts

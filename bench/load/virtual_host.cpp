@@ -103,13 +103,15 @@ std::optional<std::string> virtual_host::renewal(const std::string& quoted) cons
 std::optional<std::string> virtual_host::evidence_by_digest(const std::string& quoted) const {
   if (!announcement_.empty())
     return std::nullopt;
-  return quoted + certificate_member_ + booted_->json_by_digest() + to_end_;
+  return quoted + booted_->software_members(software_receipt_) + certificate_member_ +
+         booted_->json_by_digest() + to_end_;
 }
 
 std::string virtual_host::evidence(const std::string& quoted) {
   std::string out;
   out.reserve(quoted.size() + certificate_member_.size() + booted_->json().size() + to_end_.size());
-  out.append(quoted).append(certificate_member_).append(booted_->json()).append(to_end_);
+  out.append(quoted).append(booted_->software_members(software_receipt_));
+  out.append(certificate_member_).append(booted_->json()).append(to_end_);
   if (!announcement_.empty()) {
     out.pop_back();
     out.append(R"(,"next_boot":)").append(std::exchange(announcement_, {})).append("}");
@@ -121,6 +123,10 @@ result<void> virtual_host::take_token(std::string_view answer) {
   CUSTOS_TRY(auto granted, gateway::decode_attestation_granted(answer));
   if (granted.next_boot && !granted.next_boot->accepted)
     return make_error(errc::forbidden, "the next boot: " + granted.next_boot->detail);
+  if (granted.software && granted.software->state != software_states::packaged)
+    return make_error(errc::forbidden, "the software is " + granted.software->state);
+  if (!granted.software_receipt.empty())
+    software_receipt_ = std::move(granted.software_receipt);
   token_ = std::move(granted.token);
   token_expires_ = granted.expires;
   return {};
@@ -140,6 +146,7 @@ void virtual_host::reboot() {
   if (next_)
     booted_ = std::exchange(next_, nullptr);
   clock_ = {start_ms, clock_.reset_count + 1, 0};
+  software_receipt_.clear();
   forget_token();
 }
 

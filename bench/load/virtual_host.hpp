@@ -93,6 +93,7 @@ private:
   std::string renewal_end_;        ///< of a renewal, from behind the signature
   tpm_clock clock_;
   std::string token_;
+  std::string software_receipt_;
   std::int64_t token_expires_ = 0;
 };
 

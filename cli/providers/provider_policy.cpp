@@ -40,9 +40,8 @@ const policy_member list_members[] = {
      "Only keys of virtual machines with these names or patterns, such as db-*; none: any key"},
     {member_name(&key_provider::access), member_name(&access_rule::claims), "--claim",
      "Only tokens with this claim: secure_boot=true, ima=true, status=affirming, "
-     "image_version=12.8, phase=initramfs, tpm=maker. Repeat a claim to accept several values; "
-     "none: any "
-     "token"},
+     "image_version=12.8, phase=initramfs, tpm=maker, software=packaged. Repeat a claim to accept "
+     "several values; none: any token"},
 };
 
 const policy_member number_members[] = {

@@ -152,6 +152,11 @@ const char* of_version_14(const config_object& object) {
 } // namespace
 
 object_version first_version_of(const config_object& object) {
+  if (is_of_software(kind_of(object)))
+    return {cluster_version_software, "/"};
+  if (const auto* const provider = std::get_if<key_provider>(&object);
+      provider != nullptr && provider->access.claims.contains("software"))
+    return {cluster_version_software, "/access/claims/software"};
   if (is_of_key_list(kind_of(object)))
     return {protocol::cluster_version_key_lists, "/"};
   if (const auto* const member = of_version_14(object))
@@ -197,6 +202,7 @@ result<void> check_erasable(object_kind kind, std::string_view name, std::uint32
       (cluster < cluster_version_owners && kind == object_kind::key_holder) ||
       (cluster < cluster_version_identities && kind == object_kind::quarantine) ||
       (cluster < protocol::cluster_version_key_lists && is_of_key_list(kind)) ||
+      (cluster < cluster_version_software && is_of_software(kind)) ||
       (cluster < cluster_version_withdrawals && kind == object_kind::withdrawal) ||
       (cluster < cluster_version_key_revocations && kind == object_kind::key_revocation))
     return no_such_object("", "there is no such object");

@@ -20,6 +20,7 @@
 //  14  rejected boots; the facts of a waiting boot; who made a quarantine, when and why;
 //      settings, signers and revocation lists of images
 //  15  the list of accepted keys
+//  16  the catalogue of software, and the claim `software`
 
 #include "messages/configuration/config_codec.hpp"
 
@@ -29,7 +30,7 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 15;
+inline constexpr std::uint32_t cluster_version_newest = 16;
 /// From here on, the cluster's own keys can be replaced.
 inline constexpr std::uint32_t cluster_version_rekeys = 11;
 /// From here on, client certificates can be withdrawn.

@@ -27,7 +27,14 @@ bool is_kind(object_kind kind) {
 bool is_shared(object_kind kind) {
   return kind != object_kind::host && kind != object_kind::cluster_version &&
          kind != object_kind::host_boots && kind != object_kind::quarantine &&
-         !is_of_key_list(kind);
+         kind != object_kind::software_package && !is_of_key_list(kind);
+}
+
+/// Returns whether the change makes a new revision. A package does unless a host has uploaded it.
+bool makes_revision(const planned_change& change) {
+  if (change.kind != object_kind::software_package)
+    return is_shared(change.kind);
+  return !change.object || std::get<software_package>(change.object->value).signers.empty();
 }
 
 /// Every part with its length before it, so that no two commands have the same octets.
@@ -97,7 +104,7 @@ crypto::sha256_digest config_state::state_hash() const {
   all(revision_, *fingerprint, table(object_kind::host).hash(), memory_.hash());
   for (const auto later :
        {object_kind::cluster_version, object_kind::host_boots, object_kind::quarantine,
-        object_kind::accepted_key, object_kind::key_policy})
+        object_kind::accepted_key, object_kind::key_policy, object_kind::software_package})
     if (const auto& objects = table(later); !objects.empty())
       all(objects.hash());
   return crypto::sha256(all.take());
@@ -247,7 +254,7 @@ result<planned_change> config_state::write_of(const config_command& command) con
     CUSTOS_CHECK(keeps_an_administrator(out));
   if (out.writes)
     out.further = consequences_of(view_, {out.kind, out.name, out.object});
-  const bool counts = out.writes && is_shared(command.kind);
+  const bool counts = out.writes && makes_revision(out);
   out.outcome = {revision_ + (counts ? 1 : 0),
                  counts ? crypto::hex(fingerprint_with(&out)) : fingerprint_, out.writes};
   return out;
@@ -354,18 +361,31 @@ result<transition> config_state::apply(const config_command& command) const {
 namespace {
 
 /// Where a snapshot has the objects of each kind, by its number.
-constexpr std::tuple shown_in{
-    &config_snapshot::tpm_cas,       &config_snapshot::endorsement_keys,
-    &config_snapshot::base_images,   &config_snapshot::settings,
-    &config_snapshot::key_providers, &config_snapshot::principals,
-    &config_snapshot::hosts,         &config_snapshot::token_keys,
-    &config_snapshot::denials,       &config_snapshot::data_keys,
-    &config_snapshot::host_groups,   &config_snapshot::consumer_principals,
-    &config_snapshot::version,       &config_snapshot::boots,
-    &config_snapshot::key_holders,   &config_snapshot::key_revocations,
-    &config_snapshot::withdrawals,   &config_snapshot::rekeys,
-    &config_snapshot::quarantines,   &config_snapshot::accepted_keys,
-    &config_snapshot::key_policies};
+constexpr std::tuple shown_in{&config_snapshot::tpm_cas,
+                              &config_snapshot::endorsement_keys,
+                              &config_snapshot::base_images,
+                              &config_snapshot::settings,
+                              &config_snapshot::key_providers,
+                              &config_snapshot::principals,
+                              &config_snapshot::hosts,
+                              &config_snapshot::token_keys,
+                              &config_snapshot::denials,
+                              &config_snapshot::data_keys,
+                              &config_snapshot::host_groups,
+                              &config_snapshot::consumer_principals,
+                              &config_snapshot::version,
+                              &config_snapshot::boots,
+                              &config_snapshot::key_holders,
+                              &config_snapshot::key_revocations,
+                              &config_snapshot::withdrawals,
+                              &config_snapshot::rekeys,
+                              &config_snapshot::quarantines,
+                              &config_snapshot::accepted_keys,
+                              &config_snapshot::key_policies,
+                              &config_snapshot::software_sources,
+                              &config_snapshot::software_bans,
+                              &config_snapshot::software_allowances,
+                              &config_snapshot::software_packages};
 
 /// The very object, not a copy.
 template <class T, std::size_t Shards>
@@ -423,6 +443,12 @@ bool show(config_snapshot& in, object_kind kind, const std::string& name,
     index_by_key(in.hosts_by_key, in.hosts, name, object, &custos::keys_of);
   if (kind == object_kind::quarantine)
     index_by_key(in.quarantines_by_key, in.quarantines, name, object, &host_quarantine::keys);
+  if (kind == object_kind::software_package) {
+    if (const auto before = in.software_packages.find(name); before != in.software_packages.end())
+      in.software.remove(*before.shared());
+    if (object)
+      in.software.add(std::get<software_package>(object->value));
+  }
   unsigned number = 0;
   const auto show_where = [&](auto... place) {
     return ((++number == static_cast<unsigned>(kind) && show_at(in.*place, name, object)) || ...);

@@ -37,7 +37,8 @@ inline constexpr std::size_t hosts_max = 262144;
 constexpr std::size_t objects_max(object_kind kind) {
   return kind == object_kind::host || kind == object_kind::host_boots ||
                  kind == object_kind::endorsement_key || kind == object_kind::key_holder ||
-                 kind == object_kind::key_revocation || kind == object_kind::quarantine
+                 kind == object_kind::key_revocation || kind == object_kind::quarantine ||
+                 kind == object_kind::software_package
              ? hosts_max
              : objects_per_kind_max;
 }

@@ -20,7 +20,8 @@ std::size_t kinds_in(std::uint8_t version) {
                                   : version < 11 ? object_kind::withdrawal
                                   : version < 12 ? object_kind::rekey
                                   : version < 15 ? object_kind::quarantine
-                                                 : object_kind::key_policy);
+                                  : version < 16 ? object_kind::key_policy
+                                                 : object_kind::software_package);
 }
 
 std::uint8_t version_of(const config_state& state) {
@@ -29,8 +30,13 @@ std::uint8_t version_of(const config_state& state) {
   constexpr std::uint8_t with_withdrawals = 10;
   constexpr std::uint8_t with_rekeys = 11;
   constexpr std::uint8_t with_quarantines = 12;
+  constexpr std::uint8_t with_key_lists = 15;
+  for (const auto kind : {object_kind::software_source, object_kind::software_ban,
+                          object_kind::software_allowance, object_kind::software_package})
+    if (state.count(kind) != 0)
+      return state_image_version_max;
   if (state.count(object_kind::accepted_key) + state.count(object_kind::key_policy) != 0)
-    return state_image_version_max;
+    return with_key_lists;
   if (state.count(object_kind::quarantine) != 0)
     return with_quarantines;
   if (state.count(object_kind::rekey) != 0)

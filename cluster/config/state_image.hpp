@@ -10,7 +10,7 @@
 // name || length(4) || canonical document. Kinds are in the order of their numbers, and all there
 // up to the last that the version has: consumer principals of version 1, the cluster's version
 // of 2, boots of hosts of 3, key holders of 5, revoked keys of 8, withdrawals of 10, rekeys of 11,
-// quarantines of 12, accepted keys and their policy of 15.
+// quarantines of 12, accepted keys and their policy of 15, software of 16.
 // An image has a version from 5 up only if it has such objects, and never one above the cluster's.
 // Objects are in the order of their names. Numbers are big-endian. Secrets in it are sealed as they
 // are in the store.
@@ -19,7 +19,7 @@
 
 namespace custos::cluster {
 
-inline constexpr std::uint8_t state_image_version_max = 15;
+inline constexpr std::uint8_t state_image_version_max = 16;
 /// Largest image that is read.
 inline constexpr std::size_t state_image_bytes_max = std::size_t{2} << 30U;
 

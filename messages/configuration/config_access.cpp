@@ -31,6 +31,10 @@ bool is_tpm_trust(std::string_view given) {
   return given == "maker" || given == "listed" || given == "token";
 }
 
+bool is_packaged(std::string_view given) {
+  return given == "packaged";
+}
+
 bool is_phase(std::string_view given) {
   return given == "initramfs" || given == "system";
 }
@@ -51,6 +55,7 @@ constexpr known_claim known_claims[] = {
     {"secure_boot", {claim_bytes_max, is_truth, R"("true" or "false")"}},
     {"ima", {claim_bytes_max, is_truth, R"("true" or "false")"}},
     {"phase", {claim_bytes_max, is_phase, R"("initramfs" or "system")"}},
+    {"software", {claim_bytes_max, is_packaged, R"("packaged")"}},
     {"tpm", {claim_bytes_max, is_tpm_trust, R"("maker", "listed" or "token")"}},
     {"status", {claim_bytes_max, is_status, R"("affirming" or "warning")"}}};
 
@@ -68,7 +73,7 @@ struct accepted_claims {
                                "each value once", claim.value});
     for (const auto& claim : given.names())
       v.check(out.contains(claim), "/" + claim,
-              R"("image_version", "secure_boot", "ima", "phase", "tpm" or "status")");
+              R"("image_version", "secure_boot", "ima", "phase", "software", "tpm" or "status")");
     return std::move(v).outcome();
   }
   static bj::value write(const claims& x) { return bj::value_from(x); }

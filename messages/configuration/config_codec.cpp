@@ -1,8 +1,10 @@
 #include "messages/configuration/config_codec.hpp"
 
 #include "adapters/octets/octets.hpp"
+#include "adapters/text/strings.hpp"
 #include "messages/configuration/config_members.hpp"
 #include "messages/configuration/sealed_form.hpp"
+#include "messages/protocol/software/catalogue.hpp"
 
 namespace custos::cluster {
 
@@ -41,6 +43,11 @@ result<void> check_object_name(object_kind kind, std::string_view name) {
   }
   if (kind == object_kind::data_key && !data_key_id_of(name))
     return field_error(errc::invalid_argument, "name", "expected a key id: 8 hex digits");
+  if (kind == object_kind::software_package && !text::is_lower_hex(name, 2 * sizeof(code_digest)))
+    return field_error(errc::invalid_argument, "name", "expected a SHA-256 digest in hex");
+  if (kind == object_kind::software_allowance && !protocol::read_allowance_name(name))
+    return field_error(errc::invalid_argument, "name",
+                       "expected a SHA-256 digest in hex, and any host group after a dot");
   const bool endorses = kind == object_kind::tpm_ca || kind == object_kind::endorsement_key;
   if (!(endorses ? is_endorsement_name(name) : is_object_name(name)))
     return field_error(errc::invalid_argument, "name",

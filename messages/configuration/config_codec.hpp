@@ -41,7 +41,8 @@ using config_object =
     std::variant<tpm_ca, endorsement_key, base_image, attestation_settings, key_provider, principal,
                  host_binding, token_key, denial, data_key, host_group, consumer_principal,
                  cluster_version, host_boots, key_holder, key_revocation, withdrawal, rekey_record,
-                 host_quarantine, accepted_key, key_policy>;
+                 host_quarantine, accepted_key, key_policy, software_source, software_ban,
+                 software_allowance, software_package>;
 
 object_kind kind_of(const config_object& object);
 

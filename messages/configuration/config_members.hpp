@@ -205,5 +205,9 @@ extern template struct kind<rekey_record>;
 extern template struct kind<host_quarantine>;
 extern template struct kind<accepted_key>;
 extern template struct kind<key_policy>;
+extern template struct kind<software_source>;
+extern template struct kind<software_ban>;
+extern template struct kind<software_allowance>;
+extern template struct kind<software_package>;
 
 } // namespace custos::cluster::codec

@@ -208,6 +208,16 @@ void members(auto& v, like<key_provider> auto& x) {
   v.always("access", x.access, part<>{});
   v("owners", x.owners, part<>{});
   v("limits", x.limits, part<>{});
+  if (x.access.claims.contains("software")) {
+    const auto phases = x.access.claims.find("phase");
+    v.check(phases == x.access.claims.end() || std::ranges::count(phases->second, "initramfs") == 0,
+            "/access/claims/software",
+            "no claim about software on a provider for root disks (phase=initramfs), because a "
+            "host could not boot to be repaired. Use another provider for the other keys");
+    v.check(x.limits.days_without_node == 0, "/access/claims/software",
+            "no claim about software on a provider whose keys hosts keep, because a kept key "
+            "opens whatever the host runs. Set --days-without-node 0");
+  }
   v("rotation", x.rotation, part<>{});
   v("description", x.description, text{reason_bytes_max});
 }

@@ -22,6 +22,9 @@ host_report report_of(const host_status& s) {
   if (!s.tpm_fingerprint.empty())
     out.tpm_fingerprint = s.tpm_fingerprint;
   out.cause = s.cause;
+  out.software = s.software;
+  if (out.software)
+    keep_first_files(*out.software, reported_files_max);
   if (s.boot)
     out.boot = reported_boot{s.boot->reset_count, s.boot->restart_count};
   return out;

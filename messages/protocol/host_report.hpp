@@ -5,6 +5,7 @@
 #include "messages/protocol/cause_document.hpp"
 #include "messages/protocol/document.hpp"
 #include "messages/protocol/held_key.hpp"
+#include "messages/protocol/software/documents.hpp"
 
 namespace custos {
 
@@ -63,6 +64,8 @@ BOOST_DESCRIBE_STRUCT(reported_volume, (), (name, uuid))
 /// A coordinator refuses a report with a longer list.
 inline constexpr std::size_t reported_volumes_max = rewrap_problems_max;
 
+inline constexpr std::size_t reported_files_max = 8;
+
 /// host_status explains most of these members.
 struct host_report {
   std::string host, state;
@@ -84,12 +87,13 @@ struct host_report {
   std::optional<std::string> tpm_fingerprint = {};     ///< As from short_fingerprint().
   std::optional<std::vector<held_key>> held_keys = {}; ///< At most reported_volumes_max.
   std::optional<std::int64_t> unreadable_key_files = {};
+  std::optional<software_standing> software = {};
 };
 BOOST_DESCRIBE_STRUCT(host_report, (),
                       (host, state, image, token_expires, last_attested, next_attempt,
                        services_revision, services_fingerprint, error, check, retryable, ak_name,
                        notice, pcr, event, boot, boot_check, rewrap, rekey, cause, model, volumes,
-                       tpm_fingerprint, held_keys, unreadable_key_files))
+                       tpm_fingerprint, held_keys, unreadable_key_files, software))
 
 /// Returns the report of a status, without `boot_check`, `rewrap` and `rekey`.
 host_report report_of(const host_status& s);

@@ -33,6 +33,21 @@ BOOST_DESCRIBE_STRUCT(provider_overview, (),
                       (provider, health, detail, owners, awaits_backup, primary_keys))
 
 /// A trust authority cluster. Its providers and enrolment are missing without the privilege.
+struct host_tally {
+  std::int64_t count = 0;
+  std::vector<std::string> examples = {};
+};
+BOOST_DESCRIBE_STRUCT(host_tally, (), (count, examples))
+
+struct software_overview {
+  host_tally foreign = {}, unproven = {}, unknown = {};
+  host_tally stopped = {}; ///< They have measured within the last 30 days.
+  host_tally earlier = {}; ///< They loaded foreign files in an earlier boot of that time.
+  std::vector<std::string> missing = {}; ///< The nodes that gave no answer.
+};
+BOOST_DESCRIBE_STRUCT(software_overview, (),
+                      (foreign, unproven, unknown, stopped, earlier, missing))
+
 struct authority_overview {
   std::string cluster, leader;
   std::vector<node_overview> nodes;
@@ -51,12 +66,13 @@ struct authority_overview {
   std::optional<std::vector<std::string>> not_in_backup; ///< As in cluster_report.
   std::optional<std::vector<lockout>> held_keys_locked;  ///< By the keys that hosts report.
   std::optional<std::vector<std::string>> rival_eras;    ///< As in cluster_report.
+  std::optional<software_overview> software; ///< This is set if the site has a catalogue.
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
                       (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
                        strict_changes, key_providers_unknown, locked_out, locked_out_unknown,
                        unmatched, last_stored_backup, refused_keys, is_rekeying, rekey_unknown,
-                       not_in_backup, held_keys_locked, rival_eras))
+                       not_in_backup, held_keys_locked, rival_eras, software))
 
 /// In `examples`, the results of boot checks have this prefix, and states have none.
 inline constexpr std::string_view boot_examples_prefix = "boot-";

@@ -346,6 +346,7 @@ result<void> host_process::open() {
   };
   given.report = [this](const host_status& s) { report(s); };
   given.ima_growth = std::bind_front(&host::growth_of_ima_list, options.ima_log);
+  given.measures_software = std::bind_front(&host::measures_software, options.ima_log);
   if (!options.reporting_token.empty())
     given.publish = [this](const std::string& token) { publish(token); };
   calls = std::make_unique<bridge>(system, actor_threads(options.common.io_threads));

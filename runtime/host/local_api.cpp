@@ -13,6 +13,7 @@
 #include "messages/protocol/host_report.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
 #include "messages/protocol/keyprovider/register/own_keys.hpp"
+#include "messages/protocol/software/upload.hpp"
 #include "runtime/host/boot_records.hpp"
 #include "runtime/host/machine_report.hpp"
 #include "runtime/program/log.hpp"
@@ -119,6 +120,11 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
   }
   if (*op == "give-up-key" && is_owner(uid)) {
     if (const auto asked = give_up_key(*o, respond); !asked)
+      respond(error_line(asked.failure()));
+    return;
+  }
+  if (*op == "upload" && is_owner(uid)) {
+    if (const auto asked = upload(*o, respond); !asked)
       respond(error_line(asked.failure()));
     return;
   }
@@ -362,6 +368,23 @@ result<void> local_api::forward(json::object& o, const std::string& op, unsigned
         if (a && hides_ciphertexts)
           return respond(without_ciphertexts(a->body));
         respond(a ? crypto::secret_bytes(as_bytes(a->body)) : error_line(a.failure()));
+      });
+  return {};
+}
+
+result<void> local_api::upload(json::object& o, const local_responder& respond) {
+  CUSTOS_TRY(const auto name, o.string("call", 32));
+  if (!is_object_name(name)) // It becomes part of a path.
+    return field_error(errc::invalid_argument, "/call", "expected missing, offer or part");
+  CUSTOS_TRY(const auto body, o.child("body"));
+  call_key_service call{"POST", std::string(protocol::uploads_path) + name, body.text()};
+  CUSTOS_TRY(call.node, o.string("node", 1024));
+  CUSTOS_CHECK(o.finish());
+  calls_.ask<key_service_answer>(
+      agent_, agent_budget, std::move(call), [respond](const result<key_service_answer>& a) {
+        respond(a ? line_of({{"node", a->node},
+                             {"answer", json::parsed_object(a->body).value_or(bj::object())}})
+                  : error_line(a.failure()));
       });
   return {};
 }

@@ -59,6 +59,8 @@ private:
   void rehearse(const local_responder& respond);
   /// Serves "give-up-key", which has the members of "rewrap-key" and is only for owners.
   result<void> give_up_key(json::object& o, const local_responder& respond);
+  /// Passes a call of messages/protocol/software/upload.hpp on to a node.
+  result<void> upload(json::object& o, const local_responder& respond);
   /// {"op":"rewrap-key","provider":P,...}: the other members as in gateway/key_wire.hpp.
   result<void> rewrap_key(json::object& o, unsigned uid, const local_responder& respond);
   /// {"op":"announce","events":[...],"signatures":[...]}: members as in gateway/next_boot_wire.hpp.

@@ -23,6 +23,7 @@
 #include "runtime/node/node_era.hpp"
 #include "runtime/node/node_process.hpp"
 #include "runtime/node/register_keeper.hpp"
+#include "runtime/node/software/software_intake.hpp"
 #include "runtime/program/last_backup.hpp"
 #include "runtime/replication/audit_pruner.hpp"
 #include "runtime/replication/audit_shipper.hpp"
@@ -148,6 +149,7 @@ struct node_process final : server_threads {
   std::unique_ptr<audit_pruner> audit_pruning;
   std::unique_ptr<bridge> calls;
   std::unique_ptr<gateway::key_holder> key_holder;
+  std::unique_ptr<software_intake> intake;
   std::unique_ptr<gateway::node_api> api;
   std::unique_ptr<last_backup> backed_up;
   std::unique_ptr<backup_contents> in_backup;

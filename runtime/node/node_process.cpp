@@ -293,6 +293,8 @@ int node_process::stop() {
     return exit_ok;
   drain_gateway();
   slow_work.stop();
+  if (intake)
+    intake->stop();
   audit_pruning.reset();
   if (audit_reading)
     audit_reading->stop();

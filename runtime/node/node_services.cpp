@@ -188,6 +188,16 @@ gateway::node_ports node_process::ports() {
           protocol::encode(keyprovider::find_own_keys(**table, *config->load(), token, query))));
     });
   };
+  intake = std::make_unique<software_intake>(intake_dependencies{
+      options.data_dir, config, now,
+      std::get<gateway::port<config_command, config_applied>>(p.services), p.audit});
+  p.upload = [this](gateway::upload_call call, gateway::callback<std::string> done) {
+    const auto host = fast_path->identify(call.caller, "software.upload");
+    if (!host)
+      return done(host.failure().code == errc::rate_limited ? gateway::too_many_calls()
+                                                            : host.failure());
+    intake->serve(host->host, std::move(call), std::move(done));
+  };
   p.audit_writable = [gauges = audit_gauges] { return gauges->writable.load(); };
   p.is_behind = [this] { return cluster->is_behind(); };
   p.has_leader = [this] { return cluster->leader_known(); };

@@ -334,6 +334,33 @@ that as soon as every key server accepts it.
   custos provider retire-check disk --days 90
 # custos provider why
   custos provider why disk web-1
+# custos software
+  custos software trust debian --keyring debian.gpg --codenames trixie
+  custos software list
+# custos software list
+  custos software list
+  custos software list --package xz-utils --package-version 5.6.0-0.2
+# custos software rules
+  custos software rules
+# custos software packages
+  custos software packages openssl
+# custos software trust
+  custos software trust debian --keyring debian.gpg --codenames trixie
+# custos software distrust
+  custos software distrust debian
+# custos software add
+  custos software add our-app_1.4_amd64.deb
+# custos software remove
+  custos software remove our-app 1.3
+# custos software allow
+  custos software allow web-2:/etc/cron.daily/logrotate --group web
+  custos software allow ./nightly-report
+# custos software disallow
+  custos software disallow /etc/cron.daily/logrotate
+# custos software ban
+  custos software ban xz-utils 5.6.0-0.2
+# custos software unban
+  custos software unban xz-utils 5.6.0-0.2
 # custos host-group
   custos host-group create web --hosts 'web-*',proxy1
   custos provider set disk --host-groups web

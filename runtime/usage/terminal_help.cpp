@@ -25,7 +25,7 @@ struct help_group {
 constexpr std::array help_groups{
     help_group{"custos", "Get started", "init join login join-token demo"},
     help_group{"custos", "See what is going on", "status audit report events task"},
-    help_group{"custos", "Hosts and their boots", "host host-group image trust"},
+    help_group{"custos", "Hosts and their boots", "host host-group image software trust"},
     help_group{"custos", "Keys", "key provider"},
     help_group{"custos", "Servers", "server cluster coordinator services inventory token"},
     help_group{"custos", "When something is lost", "undo backup restore recover"},

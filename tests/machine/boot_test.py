@@ -135,6 +135,9 @@ class Boots:
     def more_qemu_options(self):
         return []
 
+    def more_ports(self):
+        return ()
+
     def start(self, firmware=None):
         """Node and machine, and custos-host in it, which is nobody's member yet."""
         s = self.stack
@@ -144,8 +147,8 @@ class Boots:
         s.connect_hosts(())
         own = free_ports(1)
         reaches = (s.coordinator_port, s.nodes["n1"]["seen"])
-        self.machine = Machine(self.folder / "machine", disk_folder, self.tpm(), reaches, (own,),
-                               firmware)
+        self.machine = Machine(self.folder / "machine", disk_folder, self.tpm(),
+                               (*reaches, *self.more_ports()), (own,), firmware)
         self.machine.options += self.more_qemu_options()
         self.say("the machine boots" + ("" if has_kvm() else ", slowly because there is no KVM"))
         self.show(f"up in {self.machine.on():.0f} s")

@@ -1,8 +1,10 @@
 #include "actors/attestation/hosts/host_table.hpp"
 
 #include "actors/attestation/explain/refused_change.hpp"
+#include "actors/attestation/software/stored_software.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/boot_order.hpp"
 
 #include <algorithm>
 
@@ -261,6 +263,9 @@ void host_table::settle(const host_id& host, host_verdict verdict, std::uint64_t
     r.failed_since = 0;
   else if (verdict.authentic && !verdict.retryable)
     r.failed_since = verdict.at;
+  if (verdict.accepted)
+    r.software = next_record(std::move(r.software), std::move(verdict.software),
+                             protocol::boot_order_of(r), verdict.at);
   note_boot(*e, verdict);
   if (verdict.accepted)
     r.earlier_acceptance.reset();

@@ -1,6 +1,7 @@
 #include "actors/attestation/ima/ima_check.hpp"
 
 #include "actors/attestation/ima/ima_judge.hpp"
+#include "adapters/ima/software_policy.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
 
@@ -149,12 +150,6 @@ result<std::size_t> reach_quote(const ima::parsed_log& log, const std::vector<im
   return *reached;
 }
 
-bool is_program(const ima::entry& e) {
-  const auto name = e.path.substr(e.path.rfind('/') + 1);
-  return !e.violation && e.kind != ima::template_kind::ima_buf && !name.ends_with(".ko") &&
-         name.find(".ko.") == std::string_view::npos && !name.starts_with("vmlinu");
-}
-
 /// Every entry is accounted for.
 result<ima_counts> judge_entries(const ima_index& index, const ima_input& input,
                                  std::span<const ima::entry> entries, ima_state& state) {
@@ -176,7 +171,7 @@ result<ima_counts> judge_entries(const ima_index& index, const ima_input& input,
       continue;
     }
     CUSTOS_TRY(const auto how, by.account(e));
-    state.has_program = state.has_program || is_program(e);
+    state.has_program = state.has_program || ima::is_program(e);
     switch (how) {
     case accounted::by_list:
       ++out.listed;
@@ -223,18 +218,13 @@ crypto::sha256_digest ima_policy_id(const ima_index& index, bool allow_sha1) {
   return crypto::sha256(text);
 }
 
-result<ima_outcome> check_ima(const ima_index& index, const ima_input& input,
-                              const std::optional<ima_state>& state) {
-  if (index.empty())
-    return refuse("the image's policy is empty and accounts for nothing");
-  if (input.first == 0 && input.log.empty())
-    return refuse("the image demands it, and none was sent");
+result<ima::parsed_log> replay_ima(const crypto::sha256_digest& policy, const ima_input& input,
+                                   const std::optional<ima_state>& state, ima_outcome& out) {
   if (input.first > UINT32_MAX)
     return refuse("it starts with an entry beyond what is counted");
-  ima_outcome out;
   CUSTOS_TRY(const auto goals, goals_of(input));
-  CUSTOS_TRY(out.state, start_of(input, goals, ima_policy_id(index, input.allow_sha1), state));
-  CUSTOS_TRY(const auto log,
+  CUSTOS_TRY(out.state, start_of(input, goals, policy, state));
+  CUSTOS_TRY(auto log,
              ima::parse(input.log, input.limits, static_cast<std::uint32_t>(input.first)));
   out.judged = log.entries.size();
   if (input.more) {
@@ -244,6 +234,17 @@ result<ima_outcome> check_ima(const ima_index& index, const ima_input& input,
   }
   out.unjudged = log.entries.size() - out.judged;
   out.state.entries = input.first + out.judged;
+  return log;
+}
+
+result<ima_outcome> check_ima(const ima_index& index, const ima_input& input,
+                              const std::optional<ima_state>& state) {
+  if (index.empty())
+    return refuse("the image's policy is empty and accounts for nothing");
+  if (input.first == 0 && input.log.empty())
+    return refuse("the image demands it, and none was sent");
+  ima_outcome out;
+  CUSTOS_TRY(const auto log, replay_ima(ima_policy_id(index, input.allow_sha1), input, state, out));
   CUSTOS_TRY(out.counts,
              judge_entries(index, input, std::span(log.entries).first(out.judged), out.state));
   return out;

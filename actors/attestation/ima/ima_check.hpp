@@ -79,6 +79,11 @@ struct ima_outcome {
 result<ima_outcome> check_ima(const ima_index& index, const ima_input& input,
                               const std::optional<ima_state>& state);
 
+/// Makes the checks of check_ima() that need no policy, sets `out` but for its counts, and returns
+/// the entries. Only the first `out.judged` of them are covered by `out.state`.
+result<ima::parsed_log> replay_ima(const crypto::sha256_digest& policy, const ima_input& input,
+                                   const std::optional<ima_state>& state, ima_outcome& out);
+
 /// What a person may want to know of an accepted list, in sentences.
 std::vector<std::string> notes_of(const ima_state& state);
 

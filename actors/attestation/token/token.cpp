@@ -184,7 +184,9 @@ void write_ours(json::writer& w, const std::string& out, const token_claims& c) 
     w.name("secure_boot").boolean(*c.secure_boot);
   if (c.ima_entries)
     write_ima(w, out, c);
-  if (c.challenged && c.ima_entries)
+  if (!c.software.empty())
+    w.name("software").string(c.software);
+  if (c.challenged && (c.ima_entries || !c.software.empty()))
     w.name("challenged").number(*c.challenged);
   if (!c.accepted_boot.empty())
     w.name("accepted_boot").string(c.accepted_boot);
@@ -320,6 +322,7 @@ result<void> read_counts(json::object& ours, token_claims& c) {
   CUSTOS_TRY(const auto restart, or_default(ours.optional_integer("restart_count", 0, count_max)));
   c.restart_count = static_cast<std::uint32_t>(restart);
   CUSTOS_TRY(c.secure_boot, ours.optional_boolean("secure_boot"));
+  CUSTOS_TRY(c.software, or_default(ours.optional_string("software", 32)));
   CUSTOS_TRY(c.challenged, ours.optional_integer("challenged", 0, INT64_MAX / 2));
   CUSTOS_TRY(auto ima, ours.optional_child("ima"));
   if (ima) {

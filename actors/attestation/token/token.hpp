@@ -71,6 +71,9 @@ struct token_claims {
   std::optional<protocol::image_coverage> coverage; ///< Likewise.
   /// When the challenge was made. Only tokens with a claim about the running system have this.
   std::optional<std::int64_t> challenged;
+  std::string software; ///< One of software_states, or empty if the host has asked for no verdict.
+  /// Only predictions have this in place of `software`, so that other rules can judge it.
+  std::shared_ptr<const software_state> loaded_software;
 };
 
 /// A private key ready to sign tokens.

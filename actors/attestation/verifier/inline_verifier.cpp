@@ -28,7 +28,7 @@ inline_verifier::inline_verifier(inline_verifier_dependencies given, std::size_t
 
 challenge inline_verifier::make_challenge() const {
   return make_ticket(deps_.keys->challenge_key->reveal_secret(), deps_.now(),
-                     deps_.config->load()->settings);
+                     *deps_.config->load());
 }
 
 template <class Evidence>

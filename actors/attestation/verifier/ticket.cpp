@@ -2,6 +2,7 @@
 
 #include "adapters/octets/octets.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/software/catalogue.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -50,11 +51,13 @@ challenge make_ticket(byte_view challenge_key, std::int64_t now, std::uint32_t l
   return out;
 }
 
-challenge make_ticket(byte_view challenge_key, std::int64_t now, const attestation_settings& s) {
+challenge make_ticket(byte_view challenge_key, std::int64_t now, const config_snapshot& config) {
   using crypto::hash_alg;
+  const auto& s = config.settings;
   auto out = make_ticket(challenge_key, now, s.challenge_life_s);
   out.takes_next_boot = true;
   out.takes_boot_menu = true;
+  out.judges_software = protocol::uses_catalogue(config);
   for (const auto alg : {hash_alg::sha1, hash_alg::sha256, hash_alg::sha384, hash_alg::sha512})
     if (alg != hash_alg::sha1 || s.allow_sha1)
       out.banks.push_back(static_cast<std::uint16_t>(alg));

@@ -30,7 +30,7 @@ inline constexpr std::int64_t ticket_epoch_s = 3600;
 challenge make_ticket(byte_view challenge_key, std::int64_t now, std::uint32_t life_s);
 
 /// The same with the banks that a host is to quote, where its TPM has them: all that may decide.
-challenge make_ticket(byte_view challenge_key, std::int64_t now, const attestation_settings& s);
+challenge make_ticket(byte_view challenge_key, std::int64_t now, const config_snapshot& config);
 
 struct ticket {
   nonce_value nonce{};

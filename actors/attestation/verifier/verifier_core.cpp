@@ -108,7 +108,7 @@ result<void> check_ak_issuer(const ak_identity& who, const host_id& host,
 } // namespace
 
 challenge verifier_core::make_challenge(const config_ptr& config, std::int64_t now) const {
-  return make_ticket(keys_->challenge_key->reveal_secret(), now, config->settings);
+  return make_ticket(keys_->challenge_key->reveal_secret(), now, *config);
 }
 
 result<attestation_key_issued>
@@ -413,6 +413,7 @@ result<appraisal> verifier_core::appraise_boot(
   claims.restart_count = clock.restart_count;
   claims.in_initramfs = is_in_initramfs(banks) && !out.boot.has_unmarked_initrd;
   out.partial = e.ima_more && out.boot.ima;
+  appraise_software(e, boot, *config, now, out);
   return out;
 }
 
@@ -456,9 +457,16 @@ result<attestation_granted> verifier_core::issue(const appraisal& found, const e
     out.ima_receipt = make_ima_receipt(keys_->challenge_key->reveal_secret(), found.boot.ima->state,
                                        found.claims.restart_count);
   }
+  if (!found.software_receipt.empty()) {
+    out.ima_entries = found.software->entries;
+    out.software_receipt = found.software_receipt;
+  }
   if (found.partial)
     return out;
+  out.software = found.software_verdict;
   auto claims = found.claims;
+  if (out.software)
+    claims.software = out.software->state;
   claims.issuer = keys_->issuer;
   claims.host = e.host;
   claims.issued = now;

@@ -5,6 +5,7 @@
 
 #include "actors/attestation/boot/image_digests.hpp"
 #include "actors/attestation/hosts/host_table.hpp"
+#include "actors/attestation/software/software_check.hpp"
 #include "actors/attestation/token/token_keyring.hpp"
 #include "actors/attestation/tpms/ek_trust.hpp"
 #include "actors/attestation/tpms/tpm_finding.hpp"
@@ -44,6 +45,11 @@ struct appraisal {
   bool unbound = false;
   /// All is well so far, and more of the IMA log is to come: a receipt is due, and no token.
   bool partial = false;
+  /// This is null if the host has not asked for a verdict on its software, or must send its whole
+  /// log.
+  std::shared_ptr<const software_state> software = {};
+  std::optional<software_standing> software_verdict = {};
+  std::string software_receipt = {};
 
   /// Returns whether the host has earned the claim `ima`. An initramfs runs only what the image
   /// covers, and most policies are loaded after it.
@@ -124,6 +130,7 @@ private:
     std::string config_fingerprint;
     std::shared_ptr<const host_boots> boots; ///< of the host; the fingerprint leaves them out
     crypto::sha256_digest kept_id{};
+    std::uint64_t revision = 0; ///< Unlike the fingerprint, this changes when a package is removed.
   };
   struct known_ak {
     ak_identity identity;
@@ -173,6 +180,9 @@ private:
                                   const known_ak& known, const tpm::clock_info& clock,
                                   std::span<const quoted_bank> banks, const config_ptr& config,
                                   std::int64_t now, progress& reached);
+  /// Judges the software of evidence that asks for it, after its boot has been accepted.
+  void appraise_software(const evidence& e, const attested_boot& boot,
+                         const config_snapshot& config, std::int64_t now, appraisal& to) const;
   static void make_renewable(const evidence_by_digest& e, const appraisal& found, progress reached,
                              const config_snapshot& config);
   /// Returns whether the boot would be judged as it was for `last`, if the TPM quotes the same.

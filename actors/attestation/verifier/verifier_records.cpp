@@ -76,6 +76,7 @@ void verifier_core::note(const evidence& e, const progress& reached,
     v.firmware = outcome->boot.firmware;
     v.in_initramfs = outcome->claims.in_initramfs;
     v.secure_boot = outcome->boot.secure_boot;
+    v.software = outcome->software;
     if (outcome->is_measured())
       v.ima_entries = outcome->boot.ima->state.entries;
     if (outcome->boot.ima)

@@ -27,15 +27,21 @@ void verifier_core::make_renewable(const evidence_by_digest& e, const appraisal&
   // Without a number the quote's clock was found wrong: that finding is not of the next quote.
   if (found.quote == 0 || config.fingerprint.empty())
     return;
-  reached.key->last = std::make_unique<const renewable>(
-      renewable{found, std::move(reached.quoted.selection), std::move(reached.quoted.pcr_digest),
-                config.fingerprint, stored_boots(config, e.rest.host),
-                kept_id_of(e.rest, e.event_log_sha256)});
+  reached.key->last.reset();
+  if (found.software_verdict && found.software_verdict->state != software_states::packaged)
+    return; // An upload may change that verdict.
+  auto repeated = found;
+  repeated.software_receipt = std::string(); // The host keeps the one that it has.
+  reached.key->last = std::make_unique<const renewable>(renewable{
+      std::move(repeated), std::move(reached.quoted.selection),
+      std::move(reached.quoted.pcr_digest), config.fingerprint, stored_boots(config, e.rest.host),
+      kept_id_of(e.rest, e.event_log_sha256), config.revision});
 }
 
 bool verifier_core::still_holds(const renewable& last, const host_id& host,
                                 const config_snapshot& config) const {
   return last.config_fingerprint == config.fingerprint &&
+         (!last.found.software || last.revision == config.revision) &&
          last.boots == stored_boots(config, host) && is_kept(host, last.kept_id);
 }
 

@@ -331,7 +331,7 @@ std::string special_predicate(const logged_change& c) {
 } // namespace
 
 std::string spoken_object(std::string_view object) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 16> kinds{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 20> kinds{
       {{"tpm-cas", "TPM CA"},
        {"endorsement-keys", "endorsement key"},
        {"base-images", "image"},
@@ -347,6 +347,10 @@ std::string spoken_object(std::string_view object) {
        {"quarantines", "quarantine of"},
        {"key-holders", "keys of TPM"},
        {"key-revocations", "revocation of key"},
+       {"software-sources", "software source"},
+       {"software-bans", "software ban"},
+       {"software-allowances", "allowed file"},
+       {"software-packages", "package"},
        {"host-boots", "accepted boots of host"}}};
   const auto slash = object.find('/');
   if (object == "key-policy/policy")

@@ -104,6 +104,7 @@ bool may_affect_hosts(object_kind kind, const maybe_document& before, const mayb
     return false;
   if (!before)
     return kind != object_kind::endorsement_key && kind != object_kind::host &&
+           kind != object_kind::software_package &&
            (kind != object_kind::tpm_ca || (after && after->contains("crls")));
   if (!after)
     return true;

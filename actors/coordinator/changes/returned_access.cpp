@@ -17,6 +17,9 @@ std::string returned_access(std::string_view operation, object_kind kind, const 
     return "This ends the quarantine of " + name + ", which can then get its keys again.";
   if (kind == object_kind::key_revocation && !after)
     return "This ends the revocation of the key " + name + ", which hosts can then open again.";
+  if (kind == object_kind::software_ban && !after)
+    return "This ends the ban of " + std::string(json::text_of(*before, "package")) +
+           ", so hosts that run it may get keys again.";
   if (kind == object_kind::denial && !after)
     return "This removes the denial " + name + ", so the boots that it refuses may get keys again.";
   return "";

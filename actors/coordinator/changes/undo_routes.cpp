@@ -32,6 +32,10 @@ result<void> check_may_write(const call& c, object_kind kind) {
   case denial:
     return need(configure_host_certificates);
   case base_image:
+  case software_source:
+  case software_ban:
+  case software_allowance:
+  case software_package:
     return need(configure_host_metadata);
   case key_provider:
   case host_group:

@@ -49,7 +49,15 @@ constexpr std::array kinds{
     configured_kind{object_kind::key_provider, p::read_kms_trust, p::manage_kms_trust},
     configured_kind{object_kind::denial, p::retrieve_tpm_host_certificates,
                     p::configure_host_certificates},
-    configured_kind{object_kind::host_group, p::read_kms_trust, p::manage_kms_trust}};
+    configured_kind{object_kind::host_group, p::read_kms_trust, p::manage_kms_trust},
+    configured_kind{object_kind::software_source, p::retrieve_host_metadata,
+                    p::configure_host_metadata},
+    configured_kind{object_kind::software_ban, p::retrieve_host_metadata,
+                    p::configure_host_metadata},
+    configured_kind{object_kind::software_allowance, p::retrieve_host_metadata,
+                    p::configure_host_metadata},
+    configured_kind{object_kind::software_package, p::retrieve_host_metadata,
+                    p::configure_host_metadata}};
 
 result<bj::object> object_of(std::string_view body) {
   CUSTOS_TRY(auto parsed, json::parse_any(body));
@@ -98,7 +106,7 @@ async<reply> read_whole(const cluster_nodes& nodes, object_kind kind) {
 /// Adds what the stored object has and the writer has left out, and warns of it.
 async<> keep_what_is_left_out(const cluster_nodes& nodes, object_kind kind, std::string name,
                               bj::object& given) {
-  if (kind == object_kind::endorsement_key || kind == object_kind::denial)
+  if (kind == object_kind::endorsement_key || kind == object_kind::denial || is_of_software(kind))
     co_return result<void>();
   CUSTOS_CO_TRY(const auto stored,
                 co_await nodes.read_if_there(std::string(to_string(kind)), name));

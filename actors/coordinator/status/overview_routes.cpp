@@ -18,6 +18,7 @@
 #include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"
+#include "actors/coordinator/software/software_hosts.hpp"
 #include "actors/coordinator/status/certificate_list.hpp"
 #include "actors/coordinator/status/node_overviews.hpp"
 #include "actors/coordinator/status/site_findings.hpp"
@@ -184,6 +185,8 @@ later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_s
     parts.push_back(add_enrolment(*nodes, out));
   if (!in.ca_links.empty())
     parts.push_back(add_rekey(*nodes, out));
+  if (may.has(p::read_trusted_hosts))
+    parts.push_back(add_software(*nodes, asked_at, out));
   co_await together(std::move(parts));
   co_return protocol::encode(out);
 }

@@ -1,6 +1,7 @@
 #include "actors/coordinator/status/site_findings.hpp"
 
 #include "actors/coordinator/status/finding_kinds.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 
@@ -36,6 +37,25 @@ void judge_key_lists(const std::vector<protocol::key_list_overview>& all, site_f
   }
 }
 
+void judge_software(const std::string& cluster, const protocol::software_overview& all,
+                    site_findings& out) {
+  for (const auto& [code, hosts] : {std::pair{"software-foreign", &all.foreign},
+                                    {"software-unproven", &all.unproven},
+                                    {"software-unknown", &all.unknown},
+                                    {"software-stopped", &all.stopped},
+                                    {"software-earlier", &all.earlier}})
+    if (hosts->count != 0)
+      out.push_back({.code = code,
+                     .cluster = cluster,
+                     .subjects = hosts->examples,
+                     .count = hosts->count,
+                     .remedy = "custos software list"});
+  if (!all.missing.empty())
+    out.push_back({.code = "software-unreported",
+                   .cluster = cluster,
+                   .detail = text::joined(all.missing, "; ")});
+}
+
 } // namespace
 
 site_findings findings_of_site(const protocol::overview& site, std::int64_t now) {
@@ -43,6 +63,9 @@ site_findings findings_of_site(const protocol::overview& site, std::int64_t now)
   judge_servers(site, out);
   judge_hosts(site, out);
   judge_keys(site, out);
+  for (const auto& cluster : site.trust_authority)
+    if (cluster.software)
+      judge_software(cluster.cluster, *cluster.software, out);
   if (site.certificates)
     judge_certificates(*site.certificates, now, out);
   if (site.key_lists)

@@ -4,6 +4,7 @@
 #include "actors/gateway/routes/configuration_wire.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/protocol/gateway/wire.hpp"
+#include "messages/protocol/software/documents.hpp"
 
 namespace custos::gateway {
 
@@ -44,6 +45,9 @@ void tell_verdict(const result<attestation_granted>& granted, audit_record& reco
   if (!granted->host.empty())
     record.actor = granted->host;
   record.detail = granted->image_version;
+  if (const auto& software = granted->software;
+      software && software->state != software_states::packaged)
+    record.detail += "; the host " + protocol::software_in_words(*software);
   record.announces_boot = granted->next_boot.has_value();
   if (const auto& next = granted->next_boot)
     record.detail +=

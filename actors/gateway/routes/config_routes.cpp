@@ -4,6 +4,7 @@
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/configuration_wire.hpp"
 #include "actors/gateway/routes/preconditions.hpp"
+#include "actors/gateway/routes/software_routes.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "actors/gateway/serving/page_query.hpp"
 #include "messages/protocol/config_batch.hpp"
@@ -167,6 +168,7 @@ async<http::response> write_config(const node_ports& ports, const routed_request
   if (!erases)
     command.document = r.request.body.view();
   CUSTOS_CO_TRY(auto whom, on_behalf_of(r.request));
+  CUSTOS_CO_CHECK(co_await check_spares_root_disks(ports, kind, name, command.document));
   write_records writes(ports, r, std::move(whom));
   writes.add(kind, name, command.document, erases);
   const auto applied = co_await apply_on_record(ports, r, std::move(command), writes);
@@ -186,6 +188,7 @@ async<http::response> write_batch(const node_ports& ports, const routed_request&
   write_records writes(ports, r, std::move(whom));
   for (const auto& one : batch) {
     CUSTOS_CO_CHECK(check_writable(r, one.kind));
+    CUSTOS_CO_CHECK(co_await check_spares_root_disks(ports, one.kind, one.name, one.document));
     writes.add(one.kind, one.name, one.document, one.document.empty());
   }
   auto command = batch.front().command();

@@ -9,6 +9,7 @@
 #include "messages/protocol/gateway/login_wire.hpp"
 #include "messages/protocol/gateway/wire.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
+#include "messages/protocol/software/upload.hpp"
 
 #include <type_traits>
 
@@ -96,6 +97,16 @@ void node_api::add_key_routes() {
                 ports_.key_register.find_own(key_caller_of(r.request),
                                              protocol::decode<keyprovider::own_key_query>(*query),
                                              answer_with<std::string>(respond, std::identity()));
+                return {};
+              });
+  add_service("POST", std::string(protocol::uploads_path) + "{call}",
+              "Takes a package with its signed index from the bearer: missing, offer or part",
+              [this](const routed_request& r, const http::responder& respond) -> result<void> {
+                if (r.request.body.size() > protocol::upload_body_bytes_max)
+                  return make_error(errc::too_large, "expected a body of at most 1 MiB");
+                ports_.upload({key_caller_of(r.request), r.path.at("call"),
+                               std::string(r.request.body.view())},
+                              answer_with<std::string>(respond, std::identity()));
                 return {};
               });
   add_service("POST", login_tokens_path,

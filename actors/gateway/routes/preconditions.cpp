@@ -46,6 +46,14 @@ bool has_object(const config_snapshot& in, object_kind kind, std::string_view na
     return in.accepted_keys.contains(name);
   case object_kind::key_policy:
     return in.key_policies.contains(name);
+  case object_kind::software_source:
+    return in.software_sources.contains(name);
+  case object_kind::software_ban:
+    return in.software_bans.contains(name);
+  case object_kind::software_allowance:
+    return in.software_allowances.contains(name);
+  case object_kind::software_package:
+    return in.software_packages.contains(name);
   case object_kind::rekey:
     return in.rekeys.contains(name);
   case object_kind::withdrawal:

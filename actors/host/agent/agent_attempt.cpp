@@ -150,8 +150,11 @@ async<attestation_granted> agent_core::prove_boot() {
   wanted.banks = c.banks;
   wanted.ima_bytes_max = ima_bytes_max_;
   const bool takes_receipts = !c.banks.empty();
+  const bool has_software =
+      c.judges_software && deps_.measures_software && deps_.measures_software();
+  const auto& receipt = has_software ? judged_.software_receipt : judged_.receipt;
   if (judged_.ak_name == ak_name_ &&
-      (takes_receipts ? !judged_.receipt.empty() : judged_.node == attester_)) {
+      (takes_receipts ? !receipt.empty() : judged_.node == attester_)) {
     wanted.ima_first = judged_.entries;
     wanted.ima_resets = judged_.resets;
   }
@@ -183,11 +186,18 @@ async<attestation_granted> agent_core::prove_boot() {
   e.ima_more = q.ima_more;
   if (q.ima_first != 0 && takes_receipts)
     e.ima_receipt = judged_.receipt;
+  if (has_software)
+    e.software_receipt = judged_.software_receipt;
   e.os_log = std::move(q.os_log);
   e.reporting = static_cast<bool>(deps_.publish);
   if (!e.ima_more)
     e.next_boot = next_boot_;
   auto granted = co_await send_evidence(e);
+  if (granted && has_software && e.ima_first != 0 && granted->software_receipt.empty() &&
+      !std::exchange(sent_anew_, true)) {
+    judged_ = {}; // The node cannot continue from the receipt, and needs the whole log.
+    co_return co_await prove_boot();
+  }
   if (granted || granted.failure().check != checks::evidence_size)
     co_return granted;
   // An administrator has lowered the limits, so the IMA log goes in smaller parts.
@@ -211,6 +221,10 @@ async<attestation_granted> agent_core::send_evidence(const evidence& e) {
     auto granted = read_answer(std::move(answer), gateway::decode_attestation_granted);
     if (granted)
       forms_.granted(e, form);
+    if (granted && form == evidence_form::renewal && e.software_receipt) {
+      granted->ima_entries = e.ima_first;
+      granted->software_receipt = *e.software_receipt;
+    }
     co_return granted;
   }
 }
@@ -233,7 +247,8 @@ result<void> agent_core::accept_token(attestation_granted g) {
   token_ = std::move(g.token);
   token_expires_ = g.expires;
   token_challenged_at_ = challenged_at_;
-  watch_ima_log(g.ima_entries != 0);
+  watch_ima_log(g.ima_entries != 0 || g.software);
+  status_.software = g.software;
   status_.state = "attested";
   status_.image = g.image;
   status_.image_version = g.image_version;
@@ -255,9 +270,11 @@ result<void> agent_core::accept_token(attestation_granted g) {
 }
 
 void agent_core::remember_judged(const attestation_granted& g) {
-  judged_ = {ak_name_, status_.boot ? status_.boot->reset_count : 0, g.ima_entries, g.ima_receipt,
-             attester_};
-  if (!g.ima_receipt.empty()) // not kept, it is only sent and judged once more
+  judged_ = {ak_name_,      status_.boot ? status_.boot->reset_count : 0,
+             g.ima_entries, g.ima_receipt,
+             attester_,     g.software_receipt};
+  if (!g.ima_receipt.empty() ||
+      !g.software_receipt.empty()) // not kept, it is only sent and judged once more
     static_cast<void>(save_judged_ima(*deps_.store, judged_));
 }
 

@@ -34,6 +34,8 @@ struct agent_settings {
   std::function<void(const std::string& token)> publish;
   /// Returns a number that changes when the IMA log grows. It is empty in an initramfs.
   std::function<std::uint64_t()> ima_growth;
+  /// Returns whether this boot measures its software. It is empty in an initramfs.
+  std::function<bool()> measures_software;
 };
 
 class agent_core {

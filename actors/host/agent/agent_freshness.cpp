@@ -40,7 +40,7 @@ void agent_core::refresh_before(const std::string& path) {
 
 bool agent_core::refresh_after(const std::string& path, const error& refusal,
                                const std::string& token) {
-  if (refusal.check != checks::gate_recent)
+  if (refusal.check != checks::gate_recent && refusal.check != checks::gate_software)
     return false;
   paths_for_recent_tokens_.insert(path);
   if (token == token_ && !std::exchange(replacing_token_, true))

@@ -2,16 +2,32 @@
 
 #include "actors/host/agent/agent_core.hpp"
 #include "actors/host/agent/transport.hpp"
+#include "adapters/text/printable.hpp"
 #include "messages/checks.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/protocol/gateway/unsure_answer.hpp"
 #include "messages/protocol/gateway/wire.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
+#include "messages/protocol/software/documents.hpp"
 
 namespace custos::host {
 
 /// How long a key request waits for a new token. The kept keys give the agent 20 s in all.
 constexpr std::chrono::seconds new_token_patience{15};
+
+namespace {
+
+/// Returns the gate's refusal with the names of the files, which the token does not have.
+error with_software(error refusal, const std::optional<software_standing>& software) {
+  refusal.message += ", and this host ";
+  refusal.message += software ? text::printable(protocol::software_in_words(*software))
+                              : "has no verdict on that. Run `custos-host software on`";
+  if (software)
+    refusal.message += ". An administrator sees more with `custos software list`";
+  return refusal;
+}
+
+} // namespace
 
 async<key_ready> agent_core::get_key(request_key r) {
   if (!is_object_name(r.provider)) // it becomes part of a path
@@ -49,6 +65,10 @@ async<key_service_answer> agent_core::call_service(call_key_service call) {
       co_return make_error(errc::unavailable, "no key service of the group \"" + token_group_ +
                                                   "\", which attested this host, is configured");
     CUSTOS_CO_TRY(auto nodes, clients_.to(services));
+    if (!call.node.empty())
+      std::erase_if(nodes, [&call](const service_node& one) { return one.url != call.node; });
+    if (nodes.empty())
+      co_return make_error(errc::unavailable, "this host no longer uses the node " + call.node);
     const auto token = token_;
     node_caller::question question{
         call.method, call.path, call.body, {{"Authorization", "Bearer " + token}}, patience};
@@ -59,13 +79,15 @@ async<key_service_answer> agent_core::call_service(call_key_service call) {
     CUSTOS_CO_TRY(const auto response, std::move(answer.response));
     if (response.status == 200) {
       policy_.key_released();
-      co_return key_service_answer{response.body, gateway::may_be_behind(response)};
+      co_return key_service_answer{response.body, gateway::may_be_behind(response), answer.node};
     }
     auto e = http::error_of(response);
     if (!refusal && refresh_after(call.path, e, token)) {
       refusal = std::move(e);
       continue;
     }
+    if (e.check == checks::gate_software)
+      co_return with_software(std::move(e), status_.software);
     // A token that is too old for one provider is still good for the others.
     if (wants_new_token(e) && token == token_ && e.check != checks::gate_recent)
       replace_token(e);

@@ -10,7 +10,7 @@ namespace {
 /// The logs are as they were if the PCR values are.
 crypto::sha256_digest digest_of_left_out(const evidence& e) {
   octet_writer all;
-  all.part(e.ak_certificate, 4).part(e.transport_key, 4);
+  all.part(e.ak_certificate, 4).part(e.transport_key, 4).number(e.software_receipt ? 1 : 0, 1);
   for (const auto& p : e.pcrs)
     all.number(p.bank, 2).number(p.pcr, 1).part(p.value, 1);
   return crypto::sha256(all.view());
@@ -41,6 +41,8 @@ result<std::string> body_of(const evidence& e, evidence_form form) {
 evidence_form form_chooser::shortest_for(const evidence& e) const {
   if (!stands_alone(e))
     return evidence_form::whole;
+  if (e.software_receipt && e.software_receipt->empty())
+    return evidence_form::by_digest; // A renewal brings no receipt.
   return renewable_ == digest_of_left_out(e) ? evidence_form::renewal : evidence_form::by_digest;
 }
 

@@ -16,6 +16,7 @@ struct judged_ima {
   std::uint64_t entries = 0; ///< 0: nothing was judged
   std::string receipt;       ///< for any node; empty: of a node of format 1, which alone knows
   std::string node;          ///< URL; not kept
+  std::string software_receipt = {};
 };
 
 /// Nothing judged: none is kept, or what is kept does not read.

@@ -2,6 +2,7 @@
 
 #include "adapters/files/files.hpp"
 #include "adapters/ima/ima.hpp"
+#include "adapters/ima/software_policy.hpp"
 #include "adapters/text/characters.hpp"
 #include "adapters/text/strings.hpp"
 
@@ -25,6 +26,13 @@ std::uint64_t growth_of_ima_list(const std::filesystem::path& file) {
   std::error_code missing; // Only a copy of the list has a size.
   const auto size = std::filesystem::file_size(file, missing);
   return missing ? 0 : size;
+}
+
+bool measures_software(const std::filesystem::path& file) {
+  bytes beginning(64U << 10U);
+  const auto opened = files::open_file(file);
+  beginning.resize(opened ? files::read_into(opened.get(), beginning).value_or(0) : 0);
+  return ima::has_policy_marker(beginning);
 }
 
 bool ima_list::exists() const {

@@ -24,6 +24,9 @@ struct ima_part {
 /// 0 if there is no list.
 std::uint64_t growth_of_ima_list(const std::filesystem::path& file);
 
+/// Returns whether the list in this file shows that the initramfs has begun to measure software.
+bool measures_software(const std::filesystem::path& file);
+
 class ima_list {
 public:
   /// `file`: binary or ASCII; may be empty.

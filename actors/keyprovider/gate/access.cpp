@@ -1,5 +1,6 @@
 #include "actors/keyprovider/gate/access.hpp"
 
+#include "actors/attestation/software/standing.hpp"
 #include "adapters/text/characters.hpp"
 #include "adapters/text/text.hpp"
 #include "messages/host_identity.hpp"
@@ -59,6 +60,19 @@ std::string_view trust_in_tpm(const token_facts& facts, const config_snapshot& c
              : "listed";
 }
 
+/// Returns the token's verdict on the host's software, or the one that a prediction expects.
+std::string_view software_of(const token_facts& facts, const config_snapshot& config) {
+  if (!facts.loaded_software)
+    return facts.software;
+  const auto state =
+      attestation::software_judge(config).standing_of(*facts.loaded_software, facts.host).state;
+  for (const auto known :
+       {software_states::packaged, software_states::foreign, software_states::unproven})
+    if (state == known)
+      return known;
+  return software_states::unknown;
+}
+
 /// The value of a claim that rules may name; empty: the token does not have it.
 std::string_view value_of(std::string_view claim, const token_facts& facts) {
   const auto text = [](bool value) { return value ? "true" : "false"; };
@@ -82,10 +96,6 @@ std::string numbered_name(const base_image& image) {
   return out;
 }
 
-bool is_member(const host_group& group, const std::string& host) {
-  return std::ranges::binary_search(group.hosts, host) || fits_one(group.host_patterns, host);
-}
-
 std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapshot& config,
                                    const token_facts& facts, claims_checked which) {
   if (!names_image(rule, config.base_images, facts.image))
@@ -93,9 +103,11 @@ std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapsho
   if (!is_among(rule, config.host_groups, facts.host))
     return unmet_part{"hosts", {}, facts.host};
   for (const auto& [claim, accepted] : rule.claims) {
-    if (which == claims_checked::of_boot && claim == "ima")
+    if (which == claims_checked::of_boot && (claim == "ima" || claim == "software"))
       continue;
-    const auto value = claim == "tpm" ? trust_in_tpm(facts, config) : value_of(claim, facts);
+    const auto value = claim == "tpm"        ? trust_in_tpm(facts, config)
+                       : claim == "software" ? software_of(facts, config)
+                                             : value_of(claim, facts);
     if (claim != "phase" && (value.empty() || !has(accepted, value)))
       return unmet_part{"claims", claim, value};
   }

@@ -3,15 +3,13 @@
 
 #include "actors/keyprovider/gate/gate.hpp"
 #include "messages/config.hpp"
+#include "messages/protocol/group_members.hpp"
 #include "messages/protocol/keyprovider/ciphertext.hpp"
 
 namespace custos::keyprovider {
 
 /// Returns the name by which a rule admits only this version of an image, such as web-12.8.
 std::string numbered_name(const base_image& image);
-
-/// Returns true if the group names the host, by id or by a pattern.
-bool is_member(const host_group& group, const std::string& host);
 
 /// Every part of the rule that is not empty must have the host: images (by a name, with all its
 /// versions, or by the object of one version), hosts (by id, by pattern or by one of the groups),

@@ -33,6 +33,7 @@ protocol::boot_access access_with(const config_snapshot& config, const std::stri
   record.host = host;
   record.last = accepted;
   auto token = last_token(record, rules, nullptr);
+  token.software = software_states::packaged; // The approval leaves that to the host.
   protocol::boot_access out{accepted.image, image_name(rules.base_images.at(accepted.image))};
   for (const auto& provider : rules.key_providers) {
     const auto passes = [&](const attestation::tpm_basis& tpm) {

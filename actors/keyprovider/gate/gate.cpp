@@ -1,6 +1,7 @@
 #include "actors/keyprovider/gate/gate.hpp"
 
 #include "actors/keyprovider/gate/access.hpp"
+#include "actors/keyprovider/gate/kept_days.hpp"
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "actors/keyprovider/gate/running_system.hpp"
@@ -183,6 +184,10 @@ template <class Call>
 result<grant> for_new_key(grant who, const Call& call, const config_snapshot& config) {
   const auto& provider = config.key_providers.find(call.provider)->second;
   CUSTOS_CHECK(check_context_for(provider.access, call.context));
+  if (provider.access.claims.contains("software") && is_root_volume(call.context))
+    return refusal(errc::forbidden, checks::gate_phase,
+                   "the provider requires software=packaged, so it could never open a root disk. "
+                   "Bind the disk with another provider");
   CUSTOS_TRY(who.new_owner,
              owner_for_new_key({config, provider, who.host, who.tpm}, call.context, call.owner));
   return who;

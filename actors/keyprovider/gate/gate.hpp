@@ -10,7 +10,8 @@
 //   gate-image     3 the base image it was attested with is still configured, in that version
 //   gate-boot      3 the host has neither rebooted nor failed an attestation since the token was
 //                    made, as far as this node has seen
-//   gate-recent    4 the evidence is less than a minute old, if the rule requires IMA
+//   gate-recent    4 the evidence is less than a minute old, if the rule requires IMA or software
+//   gate-software  4 the host has loaded only trusted software, if the rule requires that
 //   gate-access    4 the provider exists and its access rule lets this host and image pass
 //   gate-phase     4 of `decrypt`: the rule opens keys in this phase of the boot
 //   gate-machine   4 the rule names no machines, or the one that the key is of

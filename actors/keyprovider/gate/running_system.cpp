@@ -37,9 +37,15 @@ result<void> check_recent(const attestation::token_claims& token, std::int64_t n
 
 result<void> check_running_system(const access_rule& rule, const config_snapshot& config,
                                   const attestation::token_claims& token, std::int64_t now) {
-  if (!requires_ima(rule) || unmet_by(rule, config, token, claims_checked::of_boot))
+  const bool requires_software = rule.claims.contains("software");
+  if ((!requires_software && !requires_ima(rule)) ||
+      unmet_by(rule, config, token, claims_checked::of_boot))
     return {};
-  return check_recent(token, now);
+  CUSTOS_CHECK(check_recent(token, now));
+  if (!requires_software || token.software == software_states::packaged)
+    return {};
+  return refusal(errc::forbidden, checks::gate_software,
+                 "the provider is only for hosts that have loaded nothing but trusted software");
 }
 
 } // namespace custos::keyprovider

@@ -9,6 +9,7 @@
 #include "messages/protocol/gateway/key_wire.hpp"
 #include "messages/protocol/gateway/next_boot_wire.hpp"
 #include "messages/protocol/gateway/wire_detail.hpp"
+#include "messages/protocol/software/documents.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -26,6 +27,7 @@ constexpr std::size_t structure_bytes_max = 4096;
 constexpr std::size_t event_log_bytes_max = 4U << 20U;
 constexpr std::size_t ima_log_bytes_max = 4U << 20U;
 constexpr std::size_t ima_receipt_bytes_max = 4096;
+constexpr std::size_t granted_body_bytes_max = 256U << 10U;
 constexpr std::size_t os_log_bytes_max = 1U << 20U;
 /// Far above what a kernel can log; keeps arithmetic on counts from overflowing.
 constexpr std::int64_t ima_entries_max = 1LL << 40U;
@@ -71,6 +73,7 @@ result<void> read_options(json::object& o, evidence& e) {
   CUSTOS_TRY(e.os_log, or_default(o.optional_base64url("os_log", os_log_bytes_max)));
   CUSTOS_TRY(e.ima_receipt, or_default(o.optional_string("ima_receipt", ima_receipt_bytes_max)));
   CUSTOS_TRY(e.ima_more, or_default(o.optional_boolean("ima_more")));
+  CUSTOS_TRY(e.software_receipt, o.optional_string("software_receipt", software_receipt_bytes_max));
   CUSTOS_TRY(auto next, o.optional_child("next_boot"));
   if (next) {
     CUSTOS_TRY(e.next_boot, read_predicted_boot(*std::move(next)));
@@ -105,6 +108,8 @@ result<bj::object> evidence_object_of(const evidence& e, std::string_view log_me
     o["ima_receipt"] = e.ima_receipt;
   if (e.ima_more)
     o["ima_more"] = true;
+  if (e.software_receipt)
+    o["software_receipt"] = *e.software_receipt;
   if (e.next_boot)
     o["next_boot"] = json_of(*e.next_boot);
   return o;
@@ -217,7 +222,9 @@ result<evidence> decode_evidence(std::string_view body) {
 
 result<std::string> encode_evidence_by_digest(const evidence& e) {
   const auto digest = crypto::hex(crypto::sha256(e.event_log));
-  CUSTOS_TRY(const auto o, evidence_object_of(e, "event_log_sha256", bj::string(digest)));
+  CUSTOS_TRY(auto o, evidence_object_of(e, "event_log_sha256", bj::string(digest)));
+  if (e.software_receipt && !e.ima_log.empty())
+    o["ima_log"] = b64(e.ima_log);
   return bj::serialize(o);
 }
 
@@ -300,6 +307,8 @@ std::string encode_challenge(const challenge& c) {
     w.name("takes_next_boot").boolean(true);
   if (c.takes_boot_menu)
     w.name("takes_boot_menu").boolean(true);
+  if (c.judges_software)
+    w.name("judges_software").boolean(true);
   w.end_object();
   return out;
 }
@@ -319,6 +328,7 @@ result<challenge> decode_challenge(std::string_view body) {
   }
   CUSTOS_TRY(c.takes_next_boot, or_default(o.optional_boolean("takes_next_boot")));
   CUSTOS_TRY(c.takes_boot_menu, or_default(o.optional_boolean("takes_boot_menu")));
+  CUSTOS_TRY(c.judges_software, or_default(o.optional_boolean("judges_software")));
   return c;
 }
 
@@ -359,17 +369,27 @@ std::string encode_attestation_granted(const attestation_granted& g) {
     write(w.name("next_boot"), *g.next_boot);
   if (g.knows_unmarked_initrd)
     w.name("knows_unmarked_initrd").boolean(true);
+  if (!g.software_receipt.empty())
+    w.name("software_receipt").string(g.software_receipt);
   w.end_object();
+  if (g.software)
+    out.insert(out.size() - 1, R"(,"software":)" + bj::serialize(protocol::encode(*g.software)));
   return out;
 }
 
 result<attestation_granted> decode_attestation_granted(std::string_view body) {
-  CUSTOS_TRY(auto o, json::parse_object(body, small_body_bytes_max));
+  CUSTOS_TRY(auto o, json::parse_object(body, granted_body_bytes_max));
   attestation_granted g;
   CUSTOS_TRY(const auto entries, or_default(o.optional_integer("ima_entries", 0, ima_entries_max)));
   g.ima_entries = static_cast<std::uint64_t>(entries);
   CUSTOS_TRY(g.ima_receipt, or_default(o.optional_string("ima_receipt", ima_receipt_bytes_max)));
-  if (!o.has("token") && !g.ima_receipt.empty())
+  CUSTOS_TRY(g.software_receipt,
+             or_default(o.optional_string("software_receipt", software_receipt_bytes_max)));
+  CUSTOS_TRY(const auto software, o.optional_child("software"));
+  if (software)
+    g.software = protocol::decode<software_standing>(
+        json::parsed_object(software->text()).value_or(bj::object()));
+  if (!o.has("token") && !(g.ima_receipt.empty() && g.software_receipt.empty()))
     return g; // a part of the IMA log was judged
   CUSTOS_TRY(g.token, o.string("token", text_bytes_max));
   if (!is_compact(g.token))

@@ -31,6 +31,8 @@ std::string attested_lines(const protocol::host_report& r, std::int64_t now) {
                            text::joined(std::array{name, r.image.version}, " ") + ")");
   out += sentence_line("It attested " + time_between(r.last_attested, now) +
                        " ago, and its token expires in " + time_between(now, r.token_expires));
+  if (r.software)
+    out += sentence_line("Software: it " + protocol::software_in_words(*r.software));
   if (!r.error.empty())
     out += sentence_line("Its last attempt failed: " + usage::plain_refusal(r.error));
   return out;

@@ -191,14 +191,15 @@ TEST(binding_rules, is_the_hash_that_is_documented) {
 }
 
 TEST_F(ticket_test, comes_with_the_banks_that_may_decide) {
-  attestation_settings settings;
+  config_snapshot config;
+  auto& settings = config.settings;
   settings.challenge_life_s = 7;
-  const auto strong = make_ticket(key, now, settings);
+  const auto strong = make_ticket(key, now, config);
   EXPECT_EQ(strong.expires, now + 7);
   EXPECT_EQ(strong.banks, (std::vector<std::uint16_t>{0x000B, 0x000C, 0x000D}));
   EXPECT_TRUE(check_ticket(key, strong.ticket, now));
   settings.allow_sha1 = true;
-  EXPECT_EQ(make_ticket(key, now, settings).banks,
+  EXPECT_EQ(make_ticket(key, now, config).banks,
             (std::vector<std::uint16_t>{0x0004, 0x000B, 0x000C, 0x000D}));
 }
 

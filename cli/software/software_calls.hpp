@@ -1,0 +1,35 @@
+#pragma once
+// What the commands of `custos software` have in common.
+
+#include "cli/session.hpp"
+#include "messages/config_commands.hpp"
+#include "messages/protocol/software/documents.hpp"
+
+namespace custos::cli {
+
+/// A package and one of its versions. An empty version stands for all of them.
+struct package_choice {
+  std::string package, version;
+  [[nodiscard]] std::string text() const {
+    return version.empty() ? package : package + " " + version;
+  }
+};
+
+/// Returns all hosts, or only the named one, and warns of nodes that gave no answer.
+result<protocol::software_page> read_software_hosts(session& s, const std::string& host,
+                                                    const package_choice& asked = {});
+result<std::vector<protocol::listed_package>> read_packages(session& s,
+                                                            const package_choice& asked);
+/// Returns the stored documents of a kind, by name.
+result<boost::json::object> read_software_objects(session& s, object_kind kind);
+/// Writes an object, or removes it if the document is null.
+result<void> change_software_object(session& s, object_kind kind, const std::string& name,
+                                    const boost::json::value& document);
+/// Prints which hosts have run the package.
+result<void> show_who_has_run(session& s, const package_choice& asked);
+
+void add_software_reports(command_set& commands, CLI::App* group);
+void add_catalogue_commands(command_set& commands, CLI::App* group);
+void add_exception_commands(command_set& commands, CLI::App* group);
+
+} // namespace custos::cli
