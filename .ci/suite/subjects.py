@@ -14,6 +14,7 @@ SUBJECTS_BY_PREFIX = {
     "actors/keyprovider/": "keys changes site",
     "actors/kmip/": "keys faults",
     "adapters/bootloader/": "hosts fleet root",
+    "adapters/debian/": "hosts",
     "adapters/etcd/": "cluster faults",
     "adapters/eventlog/": "hosts fleet",
     "adapters/ima/": "hosts",

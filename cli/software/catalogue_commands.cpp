@@ -7,6 +7,7 @@
 #include "cli/software/software_calls.hpp"
 #include "cluster/config/deb_record.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/software/catalogue.hpp"
 
 namespace custos::cli {
@@ -34,7 +35,7 @@ result<void> trust_source(session& s, const source_arguments& a) {
     if (std::ranges::count(source.codenames, codename) == 0)
       source.codenames.push_back(codename);
   CUSTOS_CHECK(change_software_object(s, object_kind::software_source, a.name,
-                                      boost::json::parse(cluster::write_object(source))));
+                                      cluster::encode_object(source)));
   s.say(a.name + " now covers " + text::joined(source.codenames) + ", signed by " +
         std::to_string(source.signers.size()) + (source.signers.size() == 1 ? " key" : " keys") +
         ". Next, run `custos-host software on` on each host.");
@@ -65,7 +66,7 @@ result<void> add_packages(session& s, const package_files& a) {
   }
   for (const auto& one : packages) {
     CUSTOS_CHECK(change_software_object(s, object_kind::software_package, one.name,
-                                        boost::json::parse(cluster::write_object(one))));
+                                        cluster::encode_object(one)));
     s.say("Added " + one.package + " " + one.version + ", with " +
           std::to_string(one.files.size()) + (one.files.size() == 1 ? " file" : " files") +
           " of code.");

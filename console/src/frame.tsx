@@ -21,6 +21,7 @@ import { Providers } from "./pages/providers";
 import { Report } from "./pages/report";
 import { Roles } from "./pages/roles";
 import { Servers } from "./pages/servers";
+import { Software } from "./pages/software";
 import { Tasks } from "./pages/tasks";
 import { Trust } from "./pages/trust";
 import shield from "./shield.svg";
@@ -96,6 +97,15 @@ const PAGES: Entry[] = [
     section: "Policy",
     needs: "TrustedAdmin.RetrieveHostMetadata",
     All: Images,
+    isOfAuthority: true,
+  },
+  {
+    page: "software",
+    title: "Software",
+    icon: "check",
+    section: "Policy",
+    needs: "TrustedAdmin.ReadTrustedHosts",
+    All: Software,
     isOfAuthority: true,
   },
   {

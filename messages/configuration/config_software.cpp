@@ -1,6 +1,7 @@
 // Documents of the catalogue of trusted software.
 
 #include "messages/configuration/config_rules.hpp"
+#include "messages/configuration/tolerant_codec.hpp"
 #include "messages/protocol/software/catalogue.hpp"
 
 #include <algorithm>
@@ -92,5 +93,10 @@ template struct kind<software_source>;
 template struct kind<software_ban>;
 template struct kind<software_allowance>;
 template struct kind<software_package>;
+
+template struct tolerant<software_source>;
+template struct tolerant<software_ban>;
+template struct tolerant<software_allowance>;
+template struct tolerant<software_package>;
 
 } // namespace custos::cluster::codec

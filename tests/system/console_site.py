@@ -4,6 +4,7 @@ one is refused, and a user. It prints one line of JSON when it is ready, answers
 of its standard input with what that method of Site returns, and ends with its input."""
 
 import base64
+import hashlib
 import hmac
 import json
 import os
@@ -13,9 +14,11 @@ import shutil
 import tempfile
 import time
 
+from apt_site import make_package
 from canned_coordinator import canned_coordinator
 from contract_client import Client, Contract
 from host_fleet import HostFleet
+from ima_lists import entry, measure
 from stack import Stack, test_arguments, wait_for
 
 PASSWORD = "correct horse battery staple"
@@ -87,6 +90,16 @@ class Site:
         s.boot(host, kernel)
         s.start_host(host, managed=host in KERNELS)
         s.wait_state(host, "failed")
+
+    def load_foreign_file(self, host, path):
+        s = self.stack
+        s.custos("software", "add", make_package(s.folder, "own", "1"))
+        policy = pathlib.Path(__file__).resolve().parents[2] / "packaging/software/policy-1"
+        s.stop(host)
+        measure(s.hosts[host], [entry("/policy-1", hashlib.sha256(policy.read_bytes()).digest()),
+                                entry(path, hashlib.sha256(b"foreign").digest())], begin=True)
+        s.start_host(host)
+        s.agent(host, "attest")
 
     def admit_only_known_tpms(self, is_on):
         """Closes enrolment and trusts no maker of TPMs, as after `custos init`, or reverses that."""

@@ -23,8 +23,13 @@ crypto::sha256_digest software_receipt_mac(byte_view challenge_key, byte_view bo
 
 loaded_file file_in(const ima::entry& e, std::int64_t now) {
   loaded_file out{{}, text::printable(e.path, foreign_path_bytes_max - text::cut_mark.size()), now};
-  if (!e.violation && !e.verity && e.hash() == crypto::hash_alg::sha256)
-    std::ranges::copy(e.digest, out.digest.begin());
+  if (e.violation || e.verity || e.hash() != crypto::hash_alg::sha256)
+    return out;
+  std::ranges::copy(e.digest, out.digest.begin());
+  // For a module from memory, the buffer is the module's digest, and the entry has the buffer's.
+  const auto buffer = e.template_data.last(std::min(e.template_data.size(), out.digest.size()));
+  if (e.kind == ima::template_kind::ima_buf && crypto::sha256(buffer) == out.digest)
+    std::ranges::copy(buffer, out.digest.begin());
   return out;
 }
 

@@ -44,6 +44,8 @@ export function linkOf({ code, topic, cluster, provider }: Finding): Link | unde
     return { label: "See the servers", href: "#/servers" };
   if (["Key providers", "Key access", "Rules"].includes(topic))
     return { label: "See the providers", href: `#/providers${query({ authority: cluster })}` };
+  if (topic === "Software")
+    return { label: "See the files", href: `#/software${query({ authority: cluster })}` };
   // A backup from the browser cannot be read back, so it mends only the absence of any.
   if (code === "no-backup" || code === "backup-old")
     return { label: "Make a backup", href: `#/backup${query({ authority: cluster })}` };

@@ -17,6 +17,7 @@ import { MANAGE, type ProviderAt } from "./provider-connection";
 /** The dialog keeps all other claims as they are. */
 const CLAIMS = [
   { claim: "secure_boot", label: "Secure Boot", options: { "": "On or off", true: "On" } },
+  { claim: "software", label: "Software", options: { "": "Any", packaged: "Only packaged" } },
   {
     claim: "phase",
     label: "Keys open",

@@ -1,5 +1,6 @@
 #include "runtime/host/software/apt_files.hpp"
 
+#include "adapters/crypto/file_digest.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/strings.hpp"
 #include "messages/protocol/software/upload.hpp"
@@ -81,17 +82,26 @@ std::vector<signed_index> indexes_in(const fs::path& lists) {
   return out;
 }
 
-result<fs::path> download_package(const std::string& full_name, const fs::path& folder) {
-  std::string package, version, architecture;
-  std::istringstream(full_name) >> package >> version >> architecture;
-  // apt's own user cannot enter the folder. The node verifies the file in any case.
-  CUSTOS_CHECK(
-      output_of_apt({"env", "--chdir", folder, "apt-get", "-qq", "-o", "APT::Sandbox::User=root",
-                     "download", "--", package + ":" + architecture + "=" + version}));
-  std::error_code failed;
-  if (const fs::directory_iterator file(folder, failed); file != fs::directory_iterator())
-    return file->path();
-  return make_error(errc::io_failure, "`apt-get download` has fetched nothing");
+result<std::map<std::string, fs::path>>
+download_packages(const std::vector<std::string>& full_names, const fs::path& folder) {
+  // apt's own user cannot enter the folder. The node verifies the files in any case.
+  std::vector<std::string> command{
+      "env",      "--chdir", folder, "apt-get", "-qq", "-o", "APT::Sandbox::User=root",
+      "download", "--"};
+  for (const auto& name : full_names) {
+    std::string package, version, architecture;
+    std::istringstream(name) >> package >> version >> architecture;
+    command.push_back(package.append(":").append(architecture).append("=").append(version));
+  }
+  CUSTOS_CHECK(output_of_apt(command));
+  std::map<std::string, fs::path> out;
+  std::error_code failed; // The caller misses the files.
+  for (fs::directory_iterator one(folder, failed), end; !failed && one != end;
+       one.increment(failed)) {
+    CUSTOS_TRY(const auto digest, crypto::sha256_of_file(one->path()));
+    out[crypto::hex(digest)] = one->path();
+  }
+  return out;
 }
 
 } // namespace custos::runtime

@@ -4,7 +4,7 @@
 #include "adapters/debian/control.hpp"
 
 #include <filesystem>
-#include <functional>
+#include <map>
 
 namespace custos::runtime {
 
@@ -28,8 +28,9 @@ struct signed_index {
 /// Returns the indexes in a folder of apt's lists, but for those that have no InRelease.
 std::vector<signed_index> indexes_in(const std::filesystem::path& lists);
 
-/// Downloads a package, given as above, into an empty folder. Returns the path of its file.
-result<std::filesystem::path> download_package(const std::string& full_name,
-                                               const std::filesystem::path& folder);
+/// Downloads packages, given as above, into an empty folder. Returns their files by digest, and
+/// fails if apt cannot get one of them.
+result<std::map<std::string, std::filesystem::path>>
+download_packages(const std::vector<std::string>& full_names, const std::filesystem::path& folder);
 
 } // namespace custos::runtime

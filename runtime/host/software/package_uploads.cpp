@@ -43,6 +43,40 @@ result<protocol::package_question> keep_missing(package_sender& sender,
   return missing;
 }
 
+/// Downloads a few packages at a time, because apt takes longer to start than to fetch a small one.
+class downloader {
+public:
+  downloader(fs::path parent, std::map<std::string, std::string> names)
+      : parent_(std::move(parent)), names_(std::move(names)) {}
+
+  result<fs::path> fetch(std::span<const std::string> digests) {
+    constexpr std::size_t batch_size = 24;
+    const auto& wanted = digests.front();
+    if (!files_.contains(wanted) && !download(digests.first(std::min(batch_size, digests.size()))))
+      CUSTOS_CHECK(download(digests.first(1)));
+    if (!files_.contains(wanted))
+      return make_error(errc::io_failure, "apt has downloaded another file than this index lists");
+    return files_.at(wanted);
+  }
+
+private:
+  result<void> download(std::span<const std::string> digests) {
+    files_.clear();
+    if (!folder_.emplace().make(parent_ / "custos-download-"))
+      return make_error(errc::storage_failure, parent_.string() + ": " + files::reason());
+    std::vector<std::string> names;
+    for (const auto& digest : digests)
+      names.push_back(names_.at(digest));
+    CUSTOS_TRY(files_, download_packages(names, folder_->path()));
+    return {};
+  }
+
+  fs::path parent_;
+  std::map<std::string, std::string> names_;
+  std::optional<files::temporary_folder> folder_;
+  std::map<std::string, fs::path> files_;
+};
+
 } // namespace
 
 result<void> package_uploads::upload_from(const std::vector<signed_index>& indexes,
@@ -59,12 +93,15 @@ result<void> package_uploads::upload_from(const std::vector<signed_index>& index
       warn_of_index(index.failure());
       continue;
     }
-    for (const auto& listed : debian::files_in_index(index->packages)) {
-      const auto found = wanted.find(crypto::hex(listed.digest));
-      if (found == wanted.end())
-        continue;
+    std::vector<std::string> digests;
+    for (const auto& listed : debian::files_in_index(index->packages))
+      if (auto digest = crypto::hex(listed.digest);
+          wanted.contains(digest) && (digests.empty() || digests.back() != digest))
+        digests.push_back(std::move(digest));
+    for (std::span rest = digests; !rest.empty(); rest = rest.subspan(1)) {
+      const auto found = wanted.find(rest.front());
       const auto& [digest, name] = *found;
-      const auto file = fetch(digest);
+      const auto file = fetch(rest);
       const auto sent = file ? sender_.send(*file, digest, *index) : file.failure();
       if (!sent && file && !is_package_refusal(sent.failure()))
         return sent.failure();
@@ -96,8 +133,9 @@ result<void> package_uploads::upload_files(const std::vector<fs::path>& files,
   std::vector<signed_index> indexes;
   for (const auto& folder : lists)
     std::ranges::move(indexes_in(folder), std::back_inserter(indexes));
-  return upload_from(indexes, wanted,
-                     [&paths](const std::string& digest) { return paths.at(digest); });
+  return upload_from(indexes, wanted, [&paths](std::span<const std::string> digests) {
+    return paths.at(digests.front());
+  });
 }
 
 result<void> package_uploads::upload_installed(const apt_folders& apt) {
@@ -125,12 +163,8 @@ result<void> package_uploads::upload_installed(const apt_folders& apt) {
   for (const auto& name : unlisted)
     left_out_.emplace(name, in_no_index);
   CUSTOS_CHECK(keep_missing(sender_, wanted));
-  std::optional<files::temporary_folder> folder;
-  return upload_from(indexes, wanted, [&](const std::string& digest) -> result<fs::path> {
-    if (!folder.emplace().make(apt.state / "custos-download-"))
-      return make_error(errc::storage_failure, apt.state.string() + ": " + files::reason());
-    return download_package(wanted.at(digest), folder->path());
-  });
+  downloader from(apt.state, wanted);
+  return upload_from(indexes, wanted, std::bind_front(&downloader::fetch, &from));
 }
 
 } // namespace custos::runtime

@@ -24,8 +24,10 @@ public:
   [[nodiscard]] const std::map<std::string, std::string>& left_out() const { return left_out_; }
 
 private:
-  /// Returns the file of a package, or an error that concerns only that package.
-  using fetcher = std::function<result<std::filesystem::path>(const std::string& digest)>;
+  /// Returns the file of the first package, or an error that concerns only that one. The others
+  /// will be needed next.
+  using fetcher =
+      std::function<result<std::filesystem::path>(std::span<const std::string> digests)>;
   /// Sends the packages, given as names by digest, and removes those that the site then has.
   result<void> upload_from(const std::vector<signed_index>& indexes,
                            std::map<std::string, std::string>& wanted, const fetcher& fetch);

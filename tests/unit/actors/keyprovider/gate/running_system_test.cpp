@@ -56,4 +56,15 @@ TEST_F(recent_evidence_test, does_not_show_the_provider_to_a_host_that_it_exclud
   EXPECT_EQ(check_at(9000), "");
 }
 
+TEST_F(recent_evidence_test, is_needed_for_packaged_software_too_whatever_the_agent_does) {
+  rule.claims = {{"software", {"packaged"}}};
+  for (const auto* const verdict : {"", "foreign", "unproven", "unknown"}) {
+    token.software = verdict;
+    EXPECT_EQ(check_at(1059), "gate-software");
+  }
+  token.software = "packaged";
+  EXPECT_EQ(check_at(1059), "");
+  EXPECT_EQ(check_at(1060), "gate-recent") << "the quote was saved for 50 seconds";
+}
+
 } // namespace custos::keyprovider::running_system_tests
