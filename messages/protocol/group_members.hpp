@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace custos {
+namespace custos::protocol {
 
 /// Returns whether the group has the host, by its name or by a pattern.
 inline bool is_member(const host_group& group, const std::string& host) {
@@ -16,4 +16,4 @@ inline bool is_member(const host_group& group, const std::string& host) {
          });
 }
 
-} // namespace custos
+} // namespace custos::protocol

@@ -12,7 +12,7 @@ SYSUSERS = "Requires(post): /usr/bin/systemd-sysusers"
 # Red Hat's distributions. tpm2-tss loads its TCTI by name.
 RELATIONS: dict[str, list[str]] = {
     "custos": ["Recommends: python3"],
-    "custos-node": [SYSUSERS],
+    "custos-node": [SYSUSERS, "Recommends: /usr/bin/gpgv"],
     "custos-coordinator": [SYSUSERS, "Recommends: custos"],
     "custos-server": [],
     "custos-kubernetes": [],

@@ -53,7 +53,8 @@ void judge_software(const std::string& cluster, const protocol::software_overvie
   if (!all.missing.empty())
     out.push_back({.code = "software-unreported",
                    .cluster = cluster,
-                   .detail = text::joined(all.missing, "; ")});
+                   .detail = text::joined(all.missing, "; "),
+                   .remedy = "custos cluster status"});
 }
 
 } // namespace

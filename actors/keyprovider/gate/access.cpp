@@ -27,7 +27,7 @@ bool is_among(const access_rule& rule, const object_index<host_group>& groups,
   return has(rule.hosts, host) || fits_one(rule.host_patterns, host) ||
          std::ranges::any_of(rule.host_groups, [&](const auto& name) {
            const auto found = groups.find(name);
-           return found != groups.end() && is_member(found->second, host);
+           return found != groups.end() && protocol::is_member(found->second, host);
          });
 }
 

@@ -71,7 +71,7 @@ bool is_outside_owners(const std::string& provider, const std::string& host,
   if (!choice || choice->kind != owner_kind::group)
     return false;
   const auto group = config.host_groups.find(choice->group);
-  return group == config.host_groups.end() || !is_member(group->second, host);
+  return group == config.host_groups.end() || !protocol::is_member(group->second, host);
 }
 
 /// Returns whether a host that both providers admit opens the same keys with each.

@@ -19,7 +19,7 @@ error owner_refusal(std::string message) {
 
 bool is_in_group(const key_user& user, std::string_view group) {
   const auto found = user.config.host_groups.find(group);
-  return found != user.config.host_groups.end() && is_member(found->second, user.host);
+  return found != user.config.host_groups.end() && protocol::is_member(found->second, user.host);
 }
 
 /// Returns null if the host's TPM has neither given nor received keys.
@@ -61,7 +61,7 @@ result<void> check_host_owner(const key_user& user, const key_owner& owner) {
 
 result<void> check_group_owner(const key_user& user, const key_owner& owner) {
   for (const auto& [name, group] : user.config.host_groups)
-    if (is_member(group, user.host) && group_id(name) == owner.id)
+    if (protocol::is_member(group, user.host) && group_id(name) == owner.id)
       return {};
   return owner_refusal("the key belongs to a host group that does not include " + user.host +
                        "; an administrator can add the host with `custos host-group set`, or "

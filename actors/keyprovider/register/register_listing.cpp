@@ -204,7 +204,8 @@ own_keys find_own_keys(const register_table& table, const config_snapshot& confi
                                                                               : "",
          may_open_entry(*entry, token, config), is_given, needs_initramfs(entry->provider)});
   const auto group = config.host_groups.find(query.group);
-  out.in_group = group != config.host_groups.end() && is_member(group->second, token.host);
+  out.in_group =
+      group != config.host_groups.end() && protocol::is_member(group->second, token.host);
   return out;
 }
 

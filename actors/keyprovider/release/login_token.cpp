@@ -13,7 +13,8 @@ result<login_token_issued> make_login_token(const token_facts& host, const std::
                                             const jose::signer& by, std::int64_t now) {
   boost::json::array groups;
   for (const auto& [name, group] : config.host_groups)
-    if (std::ranges::binary_search(group.login_audiences, audience) && is_member(group, host.host))
+    if (std::ranges::binary_search(group.login_audiences, audience) &&
+        protocol::is_member(group, host.host))
       groups.emplace_back(name);
   if (groups.empty()) {
     std::string message = "no host group of ";

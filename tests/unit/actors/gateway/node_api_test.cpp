@@ -220,6 +220,9 @@ protected:
       co_return make_error(errc::not_found, "there is no rekey");
     };
     p.begin_rekey = [refuse = p.finish_rekey](const protocol::rekey_order&) { return refuse(); };
+    p.upload = [](const upload_call&, const callback<std::string>& done) {
+      done(std::string("{}"));
+    };
     p.key_register.count = [](const std::string&, const auto& done) {
       done(keyprovider::registered_keys());
     };
@@ -371,22 +374,22 @@ TEST_F(node_api_test, opens_only_what_is_judged_further_inside) {
   for (const auto& r : api.routes().routes())
     if (r.who == access::open)
       open.push_back(r.method + " " + r.pattern);
-  EXPECT_THAT(open,
-              ::testing::UnorderedElementsAre(
-                  "POST /attestation/v1/challenges", "POST /attestation/v1/attestation-keys",
-                  "POST /attestation/v1/tokens", "POST /attestation/v1/tokens/by-digest",
-                  "POST /attestation/v1/tokens/renewals", "GET /keys/v1/providers",
-                  "POST /keys/v1/providers/{provider}/generate",
-                  "POST /keys/v1/providers/{provider}/decrypt",
-                  "POST /keys/v1/providers/{provider}/encrypt",
-                  "POST /keys/v1/providers/{provider}/rewrap", "GET /keys/v1/encryption-key",
-                  "POST /cluster/v1/join", "GET /.well-known/jwks.json",
-                  "GET /.well-known/openid-configuration", "GET /openapi.json",
-                  "GET /cluster/v1/ca.pem", "GET /cluster/v1/machine",
-                  "GET /cluster/v1/ca-undated.pem", "GET /cluster/v1/rekey/grants/{key}",
-                  "POST /cluster/v1/certificates/undated", "POST /audit/v1/copies",
-                  "POST /keys/v1/providers/{provider}/report", "POST /keys/v1/register-copies",
-                  "POST /keys/v1/own-keys", "POST /attestation/v1/login-tokens"));
+  EXPECT_THAT(open, ::testing::UnorderedElementsAre(
+                        "POST /attestation/v1/challenges", "POST /attestation/v1/attestation-keys",
+                        "POST /attestation/v1/tokens", "POST /attestation/v1/tokens/by-digest",
+                        "POST /attestation/v1/tokens/renewals", "GET /keys/v1/providers",
+                        "POST /keys/v1/providers/{provider}/generate",
+                        "POST /keys/v1/providers/{provider}/decrypt",
+                        "POST /keys/v1/providers/{provider}/encrypt",
+                        "POST /keys/v1/providers/{provider}/rewrap", "GET /keys/v1/encryption-key",
+                        "POST /cluster/v1/join", "GET /.well-known/jwks.json",
+                        "GET /.well-known/openid-configuration", "GET /openapi.json",
+                        "GET /cluster/v1/ca.pem", "GET /cluster/v1/machine",
+                        "GET /cluster/v1/ca-undated.pem", "GET /cluster/v1/rekey/grants/{key}",
+                        "POST /cluster/v1/certificates/undated", "POST /audit/v1/copies",
+                        "POST /keys/v1/providers/{provider}/report",
+                        "POST /keys/v1/register-copies", "POST /keys/v1/own-keys",
+                        "POST /software/v1/uploads/{call}", "POST /attestation/v1/login-tokens"));
 }
 
 TEST_F(node_api_test, takes_entries_of_the_register_only_from_nodes) {

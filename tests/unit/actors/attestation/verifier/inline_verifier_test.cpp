@@ -108,8 +108,9 @@ TEST_F(inline_verifier_test, needs_the_log_again_when_anything_may_judge_otherwi
   announcing.next_boot.emplace();
   EXPECT_EQ(by_digest(announcing), "the log is needed");
   demand_ima_of_another_image();
-  ASSERT_EQ(check_of(s.good()), "");
   EXPECT_EQ(by_digest(s.good()), "the log is needed");
+  ASSERT_EQ(check_of(s.good()), "");
+  EXPECT_EQ(by_digest(s.good()), "") << "only the hosts of that image lose the short form";
   configure([](config_snapshot& c) { c.base_images.clear(); });
   EXPECT_EQ(by_digest(s.good()), "the log is needed");
   EXPECT_EQ(check_of(s.good()), "base-image");
@@ -157,7 +158,7 @@ TEST_F(inline_verifier_test, leaves_to_actors_what_needs_more) {
   verifier_core actor(s.keys, shared);
   demand_ima_of_another_image();
   auto with_ima = s.good();
-  with_ima.ima_log = bytes(10);
+  with_ima.ima_log = bytes(5000);
   EXPECT_EQ(check_of(with_ima), "for an actor");
   auto later = s.good();
   later.ima_first = 1;

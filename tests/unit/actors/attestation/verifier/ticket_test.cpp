@@ -50,15 +50,15 @@ TEST_F(ticket_test, cve_2026_6420_every_nonce_is_fresh) { // NOLINT(readability-
   for (std::size_t i = 0; i < many; ++i) {
     auto c = make_ticket(key, now, 60);
     ASSERT_EQ(c.nonce.size(), 32U);
-    for (const auto o : c.nonce)
+    for (const auto o : byte_view(c.nonce).first(24)) // The time follows.
       ++octets.at(o);
     nonces.insert(std::move(c.nonce));
     tickets.insert(std::move(c.ticket));
   }
   EXPECT_EQ(nonces.size(), many);
   EXPECT_EQ(tickets.size(), many);
-  for (const auto n : octets) // 12,500 of each are expected, give or take 112
-    EXPECT_NEAR(static_cast<double>(n), 12'500.0, 1'500.0);
+  for (const auto n : octets) // 9,375 of each are expected, give or take 97
+    EXPECT_NEAR(static_cast<double>(n), 9'375.0, 1'125.0);
 }
 
 TEST_F(ticket_test, lasts_until_it_expires) {
