@@ -52,7 +52,7 @@ struct pcr_value {
   bytes value;
 };
 
-inline constexpr std::size_t software_receipt_bytes_max = 64U << 10U;
+inline constexpr std::size_t software_receipt_bytes_max = 96U << 10U;
 
 /// POST /attestation/v1/tokens, decoded.
 struct evidence {

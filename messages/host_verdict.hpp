@@ -104,6 +104,8 @@ struct host_record {
   /// The host has had a boot since its last acceptance that this node has not seen.
   bool has_missed_boot = false;
   std::shared_ptr<const software_record> software = {}; ///< Null if the host has sent no such log.
+  std::int64_t software_at = 0;     ///< The time of the last accepted evidence with such a log.
+  bool is_software_current = false; ///< That was the last accepted evidence.
 };
 
 /// A page of records, by host id, after this one.

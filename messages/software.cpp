@@ -1,7 +1,6 @@
 #include "messages/software.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 namespace custos {
 
@@ -19,7 +18,6 @@ Part& own_copy(std::shared_ptr<Part>& part) {
 
 void for_each_key(software_index& in, const software_package& package,
                   void (package_index::*change)(package_index::entry)) {
-  (in.by_id.*change)({id_of_package(package), &package});
   for (const auto& file : package.files)
     (in.by_file.*change)({shortened_digest(file), &package});
   for (const auto path : package.paths)
@@ -67,13 +65,6 @@ digest_prefix shortened_digest(byte_view digest) {
   digest_prefix out = 0;
   for (const auto byte : digest.first(std::min(digest.size(), sizeof out)))
     out = out << 8U | byte;
-  return out;
-}
-
-digest_prefix id_of_package(const software_package& package) {
-  digest_prefix out = 0;
-  const auto digits = std::string_view(package.name).substr(0, 2 * sizeof out);
-  std::from_chars(digits.begin(), digits.end(), out, 16);
   return out;
 }
 

@@ -6,7 +6,6 @@
 
 #include <array>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -85,15 +84,13 @@ private:
 };
 
 struct software_index {
-  package_index by_id, by_file, by_path;
+  package_index by_file, by_path;
 
   void add(const software_package& package);
   void remove(const software_package& package);
 };
 
 digest_prefix shortened_digest(byte_view digest);
-/// Returns the short form of the digest in the package's name.
-digest_prefix id_of_package(const software_package& package);
 
 /// A loaded file that was not trusted when it was last judged.
 struct loaded_file {
@@ -104,7 +101,9 @@ struct loaded_file {
 
 inline constexpr std::size_t foreign_files_max = 32;
 inline constexpr std::size_t foreign_path_bytes_max = 200;
-inline constexpr std::size_t used_packages_max = 2048;
+inline constexpr std::size_t packaged_files_max = 4096;
+inline constexpr std::size_t distrusted_files_max = 512;
+inline constexpr std::size_t earlier_files_max = 2048;
 inline constexpr std::size_t used_allowances_max = 256;
 
 /// Why nothing can be concluded from a host's log.
@@ -114,24 +113,24 @@ enum class software_doubt : std::uint8_t { none, no_policy, wrong_log, unchecked
 struct software_state {
   std::uint64_t entries = 0;
   software_doubt doubt = software_doubt::no_policy;
-  /// The packages that trusted files came from. The value is true if no other package had the file.
-  std::map<digest_prefix, bool> packages = {};
+  std::vector<digest_prefix> packaged = {}; ///< The files from trusted packages, sorted.
+  /// The files from other known packages, sorted, even if `foreign` has no room for them.
+  std::vector<digest_prefix> distrusted = {};
   std::vector<code_digest> allowed = {};
   std::vector<loaded_file> foreign = {};
-  std::uint64_t more_foreign = 0;   ///< The entries for which `foreign` had no room.
-  bool omits_trusted = false;       ///< `packages` or `allowed` had no room for an entry.
-  std::uint64_t revision = 0;       ///< The revision of the configuration that it was judged with.
+  std::uint64_t more_foreign = 0; ///< The entries for which `foreign` had no room.
+  bool omits_files = false;       ///< One of the first three lists had no room for a file.
+  /// Identifies the configuration that it was judged with. A restore can repeat a revision.
+  digest_prefix rules = 0;
   std::uint64_t catalogue_size = 0; ///< The number of packages at that time.
 };
 
 /// What one node knows of a host's software.
 struct software_record {
   std::shared_ptr<const software_state> state; ///< Never null.
-  std::int64_t at = 0;
-  std::int64_t boot = 0;   ///< The order of the boot of `state` (protocol/boot_order.hpp).
-  bool is_current = false; ///< The host's last accepted evidence had this state.
-  std::vector<loaded_file> earlier_foreign = {};    ///< From earlier boots, newest first.
-  std::vector<digest_prefix> earlier_packages = {}; ///< Those that were surely run, newest first.
+  std::int64_t boot = 0; ///< The order of the boot of `state` (protocol/boot_order.hpp).
+  std::vector<loaded_file> earlier_foreign = {}; ///< From earlier boots, newest first.
+  std::vector<digest_prefix> earlier_files = {}; ///< All files of those boots, newest first.
 };
 
 } // namespace custos

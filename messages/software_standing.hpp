@@ -18,7 +18,8 @@ struct software_states {
 };
 
 struct foreign_file {
-  std::string path;   ///< Untrusted text. It is empty if only the banned package is known.
+  std::string
+      path; ///< Untrusted text. It is empty until the host attests after a change of the rules.
   std::string sha256; ///< It is empty if that is unknown.
   /// It is "unpackaged", "differs", "banned", "untrusted" or "violation".
   std::string why;

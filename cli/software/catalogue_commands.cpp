@@ -43,6 +43,10 @@ result<void> trust_source(session& s, const source_arguments& a) {
 }
 
 result<void> distrust_source(session& s, const source_arguments& a) {
+  CUSTOS_TRY(const auto sources, read_software_objects(s, object_kind::software_source));
+  if (!sources.contains(a.name))
+    return field_error(errc::not_found, "name",
+                       "there is no source " + a.name + ". See `custos software rules`");
   CUSTOS_CHECK(change_software_object(s, object_kind::software_source, a.name, nullptr));
   s.say("Packages that only " + a.name + " has covered now count as foreign.");
   return {};
@@ -70,8 +74,8 @@ result<void> add_packages(session& s, const package_files& a) {
     s.say("Added " + one.package + " " + one.version + ", with " +
           std::to_string(one.files.size()) + (one.files.size() == 1 ? " file" : " files") +
           " of code.");
-    CUSTOS_TRY(const auto stored, read_packages(s, {one.package, one.version}));
-    if (std::ranges::count(stored, "banned", &protocol::listed_package::state) != 0)
+    if (const auto stored = try_packages(s, {one.package, one.version});
+        stored && std::ranges::count(*stored, "banned", &protocol::listed_package::state) != 0)
       s.warn(one.package + " " + one.version + " stays banned. See `custos software rules`.");
   }
   return {};

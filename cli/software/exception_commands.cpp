@@ -41,11 +41,14 @@ bool is_digest_prefix(std::string_view text) {
 result<chosen_file> reported_file(session& s, const std::string& host, const std::string& file) {
   CUSTOS_TRY(const auto report, read_software_hosts(s, host));
   std::map<std::string, std::string> found;
+  bool is_banned = false;
   for (const auto& one : report.hosts)
     for (const auto* const list : {&one.software.files, &one.earlier_files})
       for (const auto& other : *list)
-        if (other.path == file || (is_digest_prefix(file) && other.sha256.starts_with(file)))
+        if (other.path == file || (is_digest_prefix(file) && other.sha256.starts_with(file))) {
           found[other.sha256] = other.path;
+          is_banned = is_banned || other.why == "banned";
+        }
   const auto typed = host + ":" + file;
   if (found.erase("") != 0 && found.empty())
     return field_error(errc::invalid_argument, typed,
@@ -54,6 +57,10 @@ result<chosen_file> reported_file(session& s, const std::string& host, const std
     return field_error(errc::not_found, typed,
                        "no such foreign file is reported. See `custos software list " + host + "`");
   const auto digest = protocol::read_file_digest(found.begin()->first);
+  if (is_banned)
+    return field_error(errc::invalid_argument, typed,
+                       "the file is from a banned package, and a ban outweighs an allowance. See "
+                       "`custos software rules`");
   if (found.size() > 1 || !digest)
     return field_error(errc::invalid_argument, typed,
                        "the host has loaded " + std::to_string(found.size()) +
@@ -127,17 +134,18 @@ std::string ban_name(const package_choice& asked) {
 }
 
 result<void> ban_package(session& s, const ban_arguments& a) {
+  if (const auto at = a.asked.text().find_first_of("*?=/,"); at != std::string::npos)
+    return field_error(errc::invalid_argument, a.asked.text(),
+                       "expected a name and then a version, without patterns or '" +
+                           a.asked.text().substr(at, 1) + "'. See `custos software packages`");
   bj::object ban{{"package", a.asked.package}, {"reason", a.reason}};
   if (!a.asked.version.empty())
     ban["version"] = a.asked.version;
   CUSTOS_CHECK(change_software_object(s, object_kind::software_ban, ban_name(a.asked), ban));
   s.say("Banned " + a.asked.text() + ".");
-  CUSTOS_TRY(const auto packages, read_packages(s, a.asked));
-  if (packages.empty())
-    s.warn("The catalogue has no " + a.asked.text() +
-           ", so the ban only covers later uploads. Check the spelling with `custos software "
-           "packages`.");
-  return show_who_has_run(s, a.asked);
+  if (const auto shown = show_who_has_run(s, a.asked); !shown)
+    s.warn("The hosts that have run it cannot be listed: " + shown.failure().message);
+  return {};
 }
 
 result<void> unban_package(session& s, const ban_arguments& a) {
@@ -155,8 +163,8 @@ result<void> unban_package(session& s, const ban_arguments& a) {
     return field_error(errc::not_found, "package",
                        "there is no ban of " + a.asked.text() + ". See `custos software rules`");
   s.say("Removed the ban of " + a.asked.text() + ".");
-  CUSTOS_TRY(const auto packages, read_packages(s, a.asked));
-  if (std::ranges::count(packages, "banned", &protocol::listed_package::state) != 0)
+  if (const auto packages = try_packages(s, a.asked);
+      packages && std::ranges::count(*packages, "banned", &protocol::listed_package::state) != 0)
     s.warn("Another ban still covers it. See `custos software rules`.");
   return {};
 }
@@ -164,6 +172,10 @@ result<void> unban_package(session& s, const ban_arguments& a) {
 } // namespace
 
 void add_exception_commands(command_set& commands, CLI::App* group) {
+  // An unset variable of a script must not widen a change.
+  const auto is_given = [](const std::string& value) -> std::string {
+    return value.empty() ? "expected a value, and found an empty text" : "";
+  };
   const auto allow =
       commands.command(group, "allow", "Trust single files, by their digests", allow_files);
   allow.command
@@ -173,8 +185,9 @@ void add_exception_commands(command_set& commands, CLI::App* group) {
           "a whole SHA-256 digest")
       ->take_all()
       ->required();
-  allow.command->add_option("--group", allow.arguments.group,
-                            "Only on the hosts of this host group");
+  allow.command
+      ->add_option("--group", allow.arguments.group, "Only on the hosts of this host group")
+      ->check(is_given);
   allow.command->add_option("--reason", allow.arguments.reason, "A note for later readers");
   const auto disallow =
       commands.command(group, "disallow", "Stop trusting files that were allowed", disallow_files);
@@ -183,16 +196,19 @@ void add_exception_commands(command_set& commands, CLI::App* group) {
                    "Paths or digests from `custos software rules`")
       ->take_all()
       ->required();
-  disallow.command->add_option("--group", disallow.arguments.group,
-                               "Only the allowance of this host group; default: all of them");
+  disallow.command
+      ->add_option("--group", disallow.arguments.group,
+                   "Only the allowance of this host group; default: all of them")
+      ->check(is_given);
   const auto ban = commands.command(
       group, "ban", "Stop trusting a package, and list the hosts that have run it", ban_package);
   const auto unban = commands.command(group, "unban", "Remove a ban", unban_package);
   for (const auto& one : {ban, unban}) {
     one.command->add_option("package", one.arguments.asked.package, "A package or source package")
         ->required();
-    one.command->add_option("version", one.arguments.asked.version,
-                            "Its version; default: all versions");
+    one.command
+        ->add_option("version", one.arguments.asked.version, "Its version; default: all versions")
+        ->check(is_given);
   }
   ban.command->add_option("--reason", ban.arguments.reason, "A note for later readers");
 }

@@ -61,6 +61,15 @@ result<std::vector<protocol::listed_package>> read_packages(session& s,
   return out;
 }
 
+std::optional<std::vector<protocol::listed_package>> try_packages(session& s,
+                                                                  const package_choice& asked) {
+  auto packages = read_packages(s, asked);
+  if (packages)
+    return *std::move(packages);
+  s.warn("The catalogue could not be read: " + packages.failure().message);
+  return std::nullopt;
+}
+
 result<bj::object> read_software_objects(session& s, object_kind kind) {
   bj::object out;
   std::string after;

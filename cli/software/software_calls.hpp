@@ -25,6 +25,10 @@ result<boost::json::object> read_software_objects(session& s, object_kind kind);
 /// Writes an object, or removes it if the document is null.
 result<void> change_software_object(session& s, object_kind kind, const std::string& name,
                                     const boost::json::value& document);
+/// Returns the same after a change, which must not look as if it had failed. Warns and returns
+/// nullopt if the catalogue cannot be read.
+std::optional<std::vector<protocol::listed_package>> try_packages(session& s,
+                                                                  const package_choice& asked);
 /// Prints which hosts have run the package.
 result<void> show_who_has_run(session& s, const package_choice& asked);
 

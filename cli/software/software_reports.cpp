@@ -59,7 +59,8 @@ std::string software_summary(const protocol::software_page& all) {
               return one.software.state;
             }))
       out.append(out.empty() ? "" : "; ").append(words).append(": ").append(std::to_string(count));
-  return out.empty() ? "No host has attested yet."
+  return out.empty() ? all.missing.empty() ? "No host has attested yet."
+                                           : "No node that answers knows a host."
                      : "Hosts, as of their last attestation: " + out + ".";
 }
 
@@ -150,15 +151,22 @@ result<void> show_who_has_run(session& s, const package_choice& asked) {
                                 {"package", use.package},
                                 {"version", use.version},
                                 {"when", use.when}});
-  const auto silent =
-      std::ranges::count_if(all.hosts, [](const auto& one) { return one.entries == 0; });
+  const auto silent = std::ranges::count_if(
+      all.hosts, [](const auto& one) { return one.entries == 0 || one.omits_files; });
+  const auto packages = try_packages(s, asked);
+  const bool is_unknown = packages && packages->empty();
+  if (is_unknown)
+    s.warn(
+        "The catalogue has no " + asked.text() +
+        ", so it is unknown who has run it. Check the spelling with `custos software packages`.");
   if (!rows.empty() || wants_software_json(s))
     s.show(rows);
-  else
+  else if (!is_unknown)
     s.say("No host is known to have run " + asked.text() + ".");
   if (silent != 0)
-    s.warn("This leaves out the current boot of " + std::to_string(silent) +
-           (silent == 1 ? " host" : " hosts") + ", for which the nodes have no log.");
+    s.warn("This may miss the current boot of " + std::to_string(silent) +
+           (silent == 1 ? " host" : " hosts") +
+           ", for which the nodes have no log, or only a part.");
   return {};
 }
 

@@ -176,6 +176,12 @@ result<planned_change> config_state::put_of(const config_command& command) const
 
 /// Without the group nobody would pass by it, which its provider's rule does not show.
 result<void> config_state::check_unused_group(const std::string& group) const {
+  // A later group of that name would get the files.
+  for (const auto& [name, allowance] : view_.software_allowances)
+    if (const auto dot = name.find('.'); dot != name.npos && name.substr(dot + 1) == group)
+      return make_error(errc::forbidden, described(object_kind::host_group, group) +
+                                             " has allowed files. Run `custos software disallow " +
+                                             name.substr(0, dot) + " --group " + group + "` first");
   std::string users;
   for (const auto& [name, provider] : view_.key_providers) {
     const auto& named = provider.access.host_groups;

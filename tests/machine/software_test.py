@@ -68,6 +68,7 @@ class Software(Updates):
         self.apt("update")
         self.apt("--allow-downgrades install " + " ".join(f"{name}/bookworm" for name in UPGRADED.split()))
         if with_dracut:
+            self.machine.run("sed -i 's/systemd-pcrphase tpm2-tss//' /etc/dracut.conf.d/machine.conf")
             self.apt("--no-install-recommends --purge install dracut")
         self.go_back()
         self.host("custos image export --name golden --image-version 1 --pcrs 0-9,14 "

@@ -1,6 +1,5 @@
 #include "actors/attestation/hosts/host_records.hpp"
 
-#include "actors/attestation/software/stored_software.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/protocol/attestation/or_default.hpp"
@@ -17,7 +16,7 @@ namespace bj = boost::json;
 namespace {
 
 constexpr std::int64_t number_max = std::numeric_limits<std::int64_t>::max();
-constexpr std::size_t record_bytes_max = 192U << 10U;
+constexpr std::size_t record_bytes_max = 64U << 10U;
 constexpr protocol::document_limits verdict_limits{.text_bytes_max = 4096, .elements_max = 64};
 constexpr std::size_t name_bytes_max = 66;
 constexpr std::size_t pcr_values_max = 16 * 24;
@@ -85,11 +84,8 @@ result<host_record> read_record(std::string_view host, std::string_view document
   CUSTOS_TRY(r.boots_left, number(o, "boots_left"));
   CUSTOS_TRY(r.has_missed_boot, or_default(o.optional_boolean("has_missed_boot")));
   CUSTOS_TRY(r.evidence_sha256, octets(o, "evidence_sha256", 32));
-  CUSTOS_TRY(const auto stored_software, o.optional_base64url("software", record_bytes_max));
-  if (stored_software) {
-    CUSTOS_TRY(auto software, decode_software_record(*stored_software));
-    r.software = std::make_shared<const software_record>(std::move(software));
-  }
+  CUSTOS_TRY(r.software_at, number(o, "software_at"));
+  CUSTOS_TRY(r.is_software_current, or_default(o.optional_boolean("is_software_current")));
   CUSTOS_TRY(r.last, read_stored_verdict(o, "last"));
   CUSTOS_TRY(auto earlier, read_stored_verdict(o, "earlier_acceptance"));
   if (earlier.accepted)
@@ -146,8 +142,10 @@ std::string encode_record(const host_record& r) {
     out["boots_left"] = r.boots_left;
   if (r.has_missed_boot)
     out["has_missed_boot"] = true;
-  if (r.software)
-    out["software"] = crypto::base64url(encode_software_record(*r.software));
+  if (r.software) {
+    out["software_at"] = r.software_at;
+    out["is_software_current"] = r.is_software_current;
+  }
   if (r.earlier_acceptance)
     out["earlier_acceptance"] = stored_verdict(*r.earlier_acceptance);
   if (!r.evidence_sha256.empty())

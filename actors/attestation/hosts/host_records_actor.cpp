@@ -4,6 +4,7 @@
 #include "actors/attestation/hosts/lost_verdicts.hpp"
 #include "actors/attestation/hosts/reappraisal.hpp"
 #include "actors/attestation/hosts/stored_boots.hpp"
+#include "actors/attestation/software/stored_software.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/caf_error.hpp"
@@ -26,6 +27,7 @@ constexpr std::string_view record_prefix = "record/";
 constexpr std::string_view evidence_prefix = "evidence/";
 constexpr std::string_view boots_prefix = "boots/";
 constexpr std::string_view history_prefix = "history/";
+constexpr std::string_view software_prefix = "software/";
 /// The value is the time of the image's last use, which outlasts the records of its hosts.
 constexpr std::string_view image_use_prefix = "image-use/";
 constexpr const char* lost_verdicts_key = "lost-verdicts";
@@ -132,12 +134,28 @@ private:
     kept_at_.erase(found);
   }
 
+  /// A rename forgets the former name, but what the host has run must stay known.
+  void pass_on_software(const host_id& former) {
+    const auto record = deps_.hosts->find(former);
+    const auto* const accepted = record && record->software ? last_acceptance(*record) : nullptr;
+    if (accepted == nullptr)
+      return;
+    const auto config = config_.get();
+    if (const auto* const now = host_with_key(*config, accepted->tpm);
+        now != nullptr && now->host != former) {
+      deps_.hosts->inherit_software(now->host, *record);
+      dirty_.insert(now->host);
+    }
+  }
+
   void forget(const host_id& host) {
     flush();
+    pass_on_software(host);
+    saved_software_.erase(host);
     deps_.hosts->forget(host);
     drop_older(host);
     unsaved_boots_.erase(host);
-    for (const auto prefix : {record_prefix, evidence_prefix, boots_prefix})
+    for (const auto prefix : {record_prefix, evidence_prefix, boots_prefix, software_prefix})
       batch_.erase(key_of(prefix, host));
     for (std::int64_t number = 0; number < std::int64_t{past_boots_max}; ++number)
       batch_.erase(history_key(host, number));
@@ -164,6 +182,7 @@ private:
       return unsaved_boots_.clear();
     }
     dirty_.merge(changed);
+    saved_software_.clear();
     for (const auto& host : with_evidence)
       deps_.hosts->drop_evidence(host); // Its next attestation then brings it again.
     if (deps_.complain)
@@ -182,6 +201,9 @@ private:
     if (!record)
       return;
     batch_.put(key_of(record_prefix, host), encode_record(*record));
+    if (record->software &&
+        std::exchange(saved_software_[host], record->software) != record->software)
+      batch_.put(key_of(software_prefix, host), as_text(encode_software_record(*record->software)));
     const auto unsaved = unsaved_boots_.find(host);
     if (unsaved == unsaved_boots_.end())
       return;
@@ -292,6 +314,7 @@ private:
   std::set<host_id> dirty_;
   /// The hosts whose facts have to be written, each with the boots that it has left since.
   std::map<host_id, numbered_boots> unsaved_boots_;
+  std::unordered_map<host_id, std::shared_ptr<const software_record>> saved_software_;
   rocksdb::write_batch batch_;
   std::vector<host_id> unwritten_; ///< The hosts whose evidence is in the batch.
   std::size_t batch_bytes_ = 0;
@@ -326,6 +349,11 @@ result<host_records_api> spawn_host_records(caf::actor_system& system,
     CUSTOS_TRY(auto record, decode_record(host, as_text(entry.value)));
     CUSTOS_TRY(const auto facts, given.store->get(std::string(boots_prefix).append(host)));
     boots.complete(record, facts ? as_text(*facts) : std::string_view());
+    if (record.software_at != 0) {
+      CUSTOS_TRY(const auto stored, given.store->get(std::string(software_prefix).append(host)));
+      CUSTOS_TRY(auto software, decode_software_record(stored ? byte_view(*stored) : byte_view()));
+      record.software = std::make_shared<const software_record>(std::move(software));
+    }
     if (!record.evidence_sha256.empty())
       kept.emplace(record.last.at, record.host);
     given.hosts->restore(std::move(record));

@@ -264,8 +264,12 @@ void host_table::settle(const host_id& host, host_verdict verdict, std::uint64_t
   else if (verdict.authentic && !verdict.retryable)
     r.failed_since = verdict.at;
   if (verdict.accepted)
-    r.software = next_record(std::move(r.software), std::move(verdict.software),
-                             protocol::boot_order_of(r), verdict.at);
+    r.is_software_current = verdict.software != nullptr;
+  if (verdict.software) {
+    r.software =
+        next_record(std::move(r.software), std::move(verdict.software), protocol::boot_order_of(r));
+    r.software_at = verdict.at;
+  }
   note_boot(*e, verdict);
   if (verdict.accepted)
     r.earlier_acceptance.reset();
@@ -295,6 +299,18 @@ void host_table::remember_ima(const host_id& host, ima_state state) {
   const std::lock_guard guard(s.mutex);
   if (auto* const e = make(s, host); e != nullptr)
     e->ima = std::make_unique<ima_state>(std::move(state));
+}
+
+void host_table::inherit_software(const host_id& host, const host_record& former) {
+  auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  auto* const e = make(s, host);
+  if (e == nullptr)
+    return;
+  auto& r = e->record;
+  r.software = r.software ? next_record(former.software, r.software->state, r.software->boot)
+                          : former.software;
+  r.software_at = std::max(r.software_at, former.software_at);
 }
 
 std::shared_ptr<const tpm_finding> host_table::finding_of(std::string_view host) const {

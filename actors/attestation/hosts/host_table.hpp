@@ -88,6 +88,8 @@ public:
   /// boots that it has left since then.
   std::unique_ptr<numbered_boots> take_left_boots(std::string_view host);
   void remember_ima(const host_id& host, ima_state state);
+  /// Gives a renamed host the software of its former record, which must have some.
+  void inherit_software(const host_id& host, const host_record& former);
 
   /// Returns false if the host may not store another boot for approval yet. It may store 30 at
   /// once, and then one a minute.

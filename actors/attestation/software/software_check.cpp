@@ -42,7 +42,7 @@ std::optional<software_progress> check_software(const ima_input& input,
   software_judge judge(config);
   software_progress out;
   if (input.first != 0) {
-    if (!before || !judge.can_judge(before->state, host))
+    if (!before || !judge.can_continue(before->state, host))
       return std::nullopt;
     out = *std::move(before);
   }

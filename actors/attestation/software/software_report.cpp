@@ -2,11 +2,12 @@
 
 #include "actors/attestation/explain/refused_change.hpp"
 #include "actors/attestation/software/standing.hpp"
+#include "actors/attestation/software/stored_software.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/boot_order.hpp"
 #include "messages/protocol/software/catalogue.hpp"
 
-#include <set>
+#include <unordered_map>
 
 namespace custos::attestation {
 
@@ -19,7 +20,7 @@ constexpr std::size_t files_per_page_max = 4000;
 struct software_sighting {
   protocol::software_host row;
   std::shared_ptr<const software_record> record;
-  bool is_attested = false, is_booting = false;
+  bool is_attested = false, is_booting = false, is_current = false;
 };
 
 software_sighting sighting_of(const host_record& r, std::int64_t now) {
@@ -28,60 +29,73 @@ software_sighting sighting_of(const host_record& r, std::int64_t now) {
   out.row.boot_order = protocol::boot_order_of(r);
   out.is_attested = r.failed_since == 0 && (accepted.expires == 0 || accepted.expires > now);
   out.is_booting = accepted.in_initramfs;
+  out.is_current = r.is_software_current;
+  out.row.measured_at = r.software_at;
   return out;
 }
 
-std::vector<protocol::package_use> uses_of(const software_ban& asked, const software_record& record,
-                                           bool is_this_boot, const config_snapshot& config) {
-  std::set<protocol::package_use> out;
-  const auto add = [&](digest_prefix id, const char* when) {
-    for (const auto& one : config.software.by_id.find(id))
-      if (protocol::is_banned_by(asked, *one.package))
-        out.insert({one.package->package, one.package->version, when});
-  };
-  const auto add_files = [&](const std::vector<loaded_file>& files, const char* when) {
-    for (const auto& file : files) {
-      const auto holders = config.software.by_file.find(shortened_digest(file.digest));
-      for (const auto& one : holders)
-        add(id_of_package(*one.package), holders.size() == 1 ? when : "possibly");
-    }
-  };
-  const auto* const latest = is_this_boot ? "this-boot" : "earlier-boot";
-  for (const auto& [id, is_sure] : record.state->packages)
-    add(id, is_sure ? latest : "possibly");
-  add_files(record.state->foreign, latest);
-  for (const auto id : record.earlier_packages)
-    add(id, "earlier-boot");
-  add_files(record.earlier_foreign, "earlier-boot");
-  return {out.begin(), out.end()};
-}
+/// The files of the packages that a report asks about.
+class asked_files {
+public:
+  asked_files(const software_ban& asked, const config_snapshot& config) : config_(config) {
+    if (asked.package.empty())
+      return;
+    for (const auto& [name, package] : config.software_packages)
+      if (protocol::is_banned_by(asked, package))
+        for (const auto& file : package.files)
+          files_.emplace(shortened_digest(file), &package);
+  }
+
+  /// Returns the surest use of each package.
+  [[nodiscard]] std::vector<protocol::package_use> uses_in(const software_record& record,
+                                                           bool is_this_boot) const {
+    std::vector<protocol::package_use> out;
+    if (files_.empty())
+      return out;
+    for (const auto file : files_of(*record.state))
+      add_uses(file, is_this_boot ? "this-boot" : "earlier-boot", out);
+    for (const auto file : record.earlier_files)
+      add_uses(file, "earlier-boot", out);
+    return out;
+  }
+
+private:
+  void add_uses(digest_prefix file, const char* when,
+                std::vector<protocol::package_use>& to) const {
+    for (auto [one, end] = files_.equal_range(file); one != end; ++one)
+      protocol::add_use({one->second->package, one->second->version,
+                         config_.software.by_file.find(file).size() == 1 ? when : "possibly"},
+                        to);
+  }
+
+  const config_snapshot& config_;
+  std::unordered_multimap<digest_prefix, const software_package*> files_;
+};
 
 protocol::software_host judged_row(software_sighting seen, software_judge& judge,
-                                   const software_query& query, const config_snapshot& config) {
+                                   const software_query& query, const asked_files& asked) {
   auto& row = seen.row;
   row.software.state = software_states::off;
   if (!seen.record)
     return std::move(row);
   const auto& record = *seen.record;
   const bool is_this_boot = record.boot == row.boot_order;
-  row.measured_at = record.at;
   auto earlier = is_this_boot ? std::vector<loaded_file>() : record.state->foreign;
   earlier.insert(earlier.end(), record.earlier_foreign.begin(), record.earlier_foreign.end());
   row.earlier_files = judge.still_foreign(earlier, row.host);
   if (is_this_boot) {
     row.software = judge.standing_of(*record.state, row.host);
-    row.entries = record.is_current ? record.state->entries : 0;
+    row.entries = seen.is_current ? record.state->entries : 0;
   }
-  const auto* const doubt = !seen.is_attested || (!is_this_boot && record.is_current)
-                                ? "not-attested"
-                            : seen.is_booting                    ? "booting"
-                            : is_this_boot && !record.is_current ? "no-log"
-                                                                 : nullptr;
-  const bool has_stopped = !is_this_boot && !record.is_current && !seen.is_booting;
+  const auto* const doubt = !seen.is_attested || (!is_this_boot && seen.is_current) ? "not-attested"
+                            : seen.is_booting                                       ? "booting"
+                            : is_this_boot && !seen.is_current                      ? "no-log"
+                                                                                    : nullptr;
+  const bool has_stopped = !is_this_boot && !seen.is_current && !seen.is_booting;
   if (doubt != nullptr && !has_stopped && row.software.state != software_states::foreign)
     row.software = {std::string(software_states::unknown), doubt};
-  if (!query.package.package.empty())
-    row.has_run = uses_of(query.package, record, is_this_boot, config);
+  row.has_run = asked.uses_in(record, is_this_boot);
+  row.omits_files = record.state->omits_files;
   if (query.is_brief) {
     protocol::keep_first_files(row.software, 1);
     row.earlier_files.resize(std::min<std::size_t>(row.earlier_files.size(), 1));
@@ -108,13 +122,14 @@ protocol::software_page report_software(const host_table& hosts, const config_sn
   else if (const auto record = hosts.find(query.host))
     see(*record);
   software_judge judge(config);
+  const asked_files asked(query.package, config);
   std::size_t files = 0;
   for (auto& one : seen) {
     if (out.hosts.size() == query.limit || files >= files_per_page_max) {
       out.next = out.hosts.back().host;
       break;
     }
-    const auto& row = out.hosts.emplace_back(judged_row(std::move(one), judge, query, config));
+    const auto& row = out.hosts.emplace_back(judged_row(std::move(one), judge, query, asked));
     files += row.software.files.size() + row.earlier_files.size() + row.has_run.size();
   }
   return out;

@@ -5,6 +5,7 @@
 #include "messages/protocol/software/catalogue.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace custos::attestation {
 
@@ -12,6 +13,25 @@ namespace {
 
 bool has_file(const software_package& package, const code_digest& digest) {
   return digest != code_digest{} && std::ranges::binary_search(package.files, digest);
+}
+
+/// Returns the whole digests of the package's files that have this prefix.
+std::span<const code_digest> files_with(digest_prefix prefix, const software_package& package) {
+  const auto prefix_of = [](const code_digest& digest) { return shortened_digest(digest); };
+  return {std::ranges::lower_bound(package.files, prefix, {}, prefix_of),
+          std::ranges::upper_bound(package.files, prefix, {}, prefix_of)};
+}
+
+/// Adds a digest to a sorted list. Returns false if that is full.
+bool note_prefix(const code_digest& digest, std::vector<digest_prefix>& to, std::size_t size_max) {
+  const auto prefix = shortened_digest(digest);
+  const auto at = std::ranges::lower_bound(to, prefix);
+  if (at != to.end() && *at == prefix)
+    return true;
+  if (to.size() == size_max)
+    return false;
+  to.insert(at, prefix);
+  return true;
 }
 
 std::string reason_for(software_doubt doubt) {
@@ -22,45 +42,63 @@ std::string reason_for(software_doubt doubt) {
 
 } // namespace
 
-bool software_judge::trusts(digest_prefix id) {
-  const auto [known, is_new] = trusted_.try_emplace(id);
-  if (is_new) {
-    const auto packages = config_.software.by_id.find(id);
-    known->second = !packages.empty() && std::ranges::all_of(packages, [this](const auto& one) {
-      return protocol::is_trusted(*one.package, config_);
-    });
-  }
-  return known->second;
-}
+software_judge::software_judge(const config_snapshot& config, config_origin origin)
+    : config_(config), origin_(origin),
+      rules_(shortened_digest(
+          crypto::sha256(as_bytes(config.fingerprint + std::to_string(config.revision))))) {}
 
-bool software_judge::note_package(const code_digest& digest, software_state& in) {
-  std::optional<digest_prefix> chosen;
-  std::size_t holders = 0;
+software_judge::holders software_judge::holders_of(const code_digest& digest) {
+  auto out = holders::none;
   for (const auto& one : config_.software.by_file.find(shortened_digest(digest))) {
     if (!has_file(*one.package, digest))
       continue;
-    ++holders;
-    const auto id = id_of_package(*one.package);
-    if ((!chosen || in.packages.contains(id)) && trusts(id))
-      chosen = id;
+    const auto [known, is_new] = packages_.try_emplace(one.package);
+    if (is_new)
+      known->second = protocol::is_banned(*one.package, config_)            ? holders::banned
+                      : protocol::has_trusted_origin(*one.package, config_) ? holders::trusted
+                                                                            : holders::untrusted;
+    out = std::max(out, known->second);
+    if (out == holders::trusted)
+      break;
   }
-  if (!chosen)
-    return false;
-  if (in.packages.size() < used_packages_max || in.packages.contains(*chosen))
-    in.packages[*chosen] |= holders == 1;
-  else
-    in.omits_trusted = true;
-  return true;
+  return out;
+}
+
+bool software_judge::trusts_all(digest_prefix prefix) {
+  const auto [known, is_new] = prefixes_.try_emplace(prefix);
+  if (!is_new)
+    return known->second;
+  const code_digest* checked = nullptr;
+  for (const auto& one : config_.software.by_file.find(prefix))
+    for (const auto& digest : files_with(prefix, *one.package)) {
+      if ((checked == nullptr || *checked != digest) && holders_of(digest) != holders::trusted)
+        return false;
+      checked = &digest;
+    }
+  return known->second = checked != nullptr;
+}
+
+bool software_judge::is_acceptable(const code_digest& digest, const std::string& host) {
+  const auto held = holders_of(digest);
+  return held == holders::trusted ||
+         (held != holders::banned && protocol::is_allowed(digest, host, config_));
 }
 
 void software_judge::add(const loaded_file& file, const std::string& host, software_state& to) {
-  if (note_package(file.digest, to) || std::ranges::count(to.allowed, file.digest) != 0)
+  const auto held = holders_of(file.digest);
+  if (held == holders::trusted) {
+    to.omits_files |= !note_prefix(file.digest, to.packaged, packaged_files_max);
     return;
-  if (protocol::is_allowed(file.digest, host, config_)) {
+  }
+  if (held != holders::none)
+    to.omits_files |= !note_prefix(file.digest, to.distrusted, distrusted_files_max);
+  if (is_acceptable(file.digest, host)) {
+    if (std::ranges::count(to.allowed, file.digest) != 0)
+      return;
     if (to.allowed.size() < used_allowances_max)
       to.allowed.push_back(file.digest);
     else
-      to.omits_trusted = true;
+      to.omits_files = true;
     return;
   }
   const auto is_same = [&file](const loaded_file& other) {
@@ -74,22 +112,41 @@ void software_judge::add(const loaded_file& file, const std::string& host, softw
     ++to.more_foreign;
 }
 
-bool software_judge::can_judge(const software_state& state, const std::string& host) {
-  if (state.revision != config_.revision && (state.omits_trusted || state.more_foreign != 0))
-    return false;
-  if (state.catalogue_size != config_.software_packages.size() && state.more_foreign != 0)
-    return false;
-  return std::ranges::all_of(state.packages,
-                             [this](const auto& one) { return trusts(one.first); }) &&
-         std::ranges::all_of(state.allowed, [&](const code_digest& digest) {
-           return protocol::is_allowed(digest, host, config_);
-         });
+bool software_judge::has_same_rules(const software_state& state) const {
+  return state.rules == rules_ && state.catalogue_size == config_.software_packages.size();
+}
+
+std::vector<loaded_file> software_judge::doubtful_files(const software_state& state,
+                                                        const std::string& host) {
+  std::vector<loaded_file> out;
+  for (const auto& digest : state.allowed)
+    if (!is_acceptable(digest, host))
+      out.push_back({digest, ""});
+  // An upload makes no revision, and takes the trust from no packaged file.
+  if (origin_ == config_origin::stored && state.rules == rules_ &&
+      state.catalogue_size <= config_.software_packages.size())
+    return out;
+  for (const auto prefix : state.packaged) {
+    if (trusts_all(prefix))
+      continue;
+    std::set<code_digest> digests;
+    for (const auto& one : config_.software.by_file.find(prefix))
+      for (const auto& digest : files_with(prefix, *one.package))
+        digests.insert(digest);
+    out.push_back({digests.size() == 1 ? *digests.begin() : code_digest{}, ""});
+  }
+  return out;
+}
+
+bool software_judge::can_continue(const software_state& state, const std::string& host) {
+  return (has_same_rules(state) || (!state.omits_files && state.more_foreign == 0)) &&
+         doubtful_files(state, host).empty();
 }
 
 void software_judge::update(software_state& state, const std::string& host) {
   for (const auto& file : std::exchange(state.foreign, {}))
     add(file, host, state);
-  state.revision = config_.revision;
+  state.rules = rules_;
   state.catalogue_size = config_.software_packages.size();
 }
 
@@ -105,7 +162,7 @@ foreign_file software_judge::described(const loaded_file& file) const {
   for (const auto& one : config_.software.by_file.find(shortened_digest(file.digest)))
     if (has_file(*one.package, file.digest) && out.why != "banned")
       blame(protocol::is_banned(*one.package, config_) ? "banned" : "untrusted", *one.package);
-  if (out.package.empty())
+  if (out.package.empty() && !file.path.empty())
     for (const auto& one : config_.software.by_path.find(protocol::digest_of_path(file.path)))
       if (out.package.empty() || text::natural_less(out.version, one.package->version))
         blame("differs", *one.package);
@@ -115,9 +172,8 @@ foreign_file software_judge::described(const loaded_file& file) const {
 std::vector<foreign_file> software_judge::still_foreign(std::span<const loaded_file> files,
                                                         const std::string& host) {
   std::vector<foreign_file> out;
-  software_state unused;
   for (const auto& file : files)
-    if (!note_package(file.digest, unused) && !protocol::is_allowed(file.digest, host, config_))
+    if (!is_acceptable(file.digest, host))
       out.push_back(described(file));
   return out;
 }
@@ -126,15 +182,15 @@ software_standing software_judge::standing_of(const software_state& state,
                                               const std::string& host) {
   software_standing out{std::string(software_states::foreign)};
   out.files = still_foreign(state.foreign, host);
-  const bool is_judged = can_judge(state, host);
-  if (is_judged)
-    out.more_files = state.more_foreign;
-  else
-    for (const auto& [id, is_sure] : state.packages)
-      for (const auto& one : config_.software.by_id.find(id))
-        if (is_sure && out.files.size() < 2 * foreign_files_max &&
-            protocol::is_banned(*one.package, config_))
-          out.files.push_back({"", "", "banned", one.package->package, one.package->version});
+  auto doubtful = doubtful_files(state, host);
+  bool is_judged = has_same_rules(state) || (!state.omits_files && state.more_foreign == 0);
+  is_judged &=
+      std::erase_if(doubtful, [](const auto& one) { return one.digest == code_digest{}; }) == 0;
+  std::erase_if(doubtful, [&](const auto& one) { return is_acceptable(one.digest, host); });
+  const auto named = std::span(doubtful).first(std::min(doubtful.size(), foreign_files_max));
+  std::ranges::move(still_foreign(named, host), std::back_inserter(out.files));
+  out.more_files =
+      doubtful.size() - named.size() + (has_same_rules(state) ? state.more_foreign : 0);
   if (!out.files.empty() || out.more_files != 0)
     return out;
   if (state.doubt != software_doubt::none)

@@ -16,51 +16,61 @@ void loaded_file_parts(auto& v, auto& files) {
     v(one.digest, sized<std::uint8_t>(one.path, foreign_path_bytes_max), one.since);
 }
 
-/// Lists all parts but the packages.
+void digest_parts(auto& v, auto& digests, std::size_t size_max) {
+  v(sized<std::uint16_t>(digests, size_max));
+  for (auto& one : digests)
+    v(one);
+}
+
 void software_state_parts(auto& v, like<software_state> auto& s) {
-  v(s.entries, s.doubt, s.more_foreign, s.omits_trusted, s.revision, s.catalogue_size);
-  v(sized<std::uint16_t>(s.allowed, used_allowances_max));
-  for (auto& digest : s.allowed)
-    v(digest);
+  v(s.entries, s.doubt, s.more_foreign, s.omits_files, s.rules, s.catalogue_size);
+  digest_parts(v, s.packaged, packaged_files_max);
+  digest_parts(v, s.distrusted, distrusted_files_max);
+  digest_parts(v, s.allowed, used_allowances_max);
   loaded_file_parts(v, s.foreign);
 }
 
 /// Lists all parts but the state.
 void software_record_parts(auto& v, like<software_record> auto& r) {
-  v(r.at, r.boot, r.is_current);
+  v(r.boot);
   loaded_file_parts(v, r.earlier_foreign);
-  v(sized<std::uint16_t>(r.earlier_packages, used_packages_max));
-  for (auto& id : r.earlier_packages)
-    v(id);
+  digest_parts(v, r.earlier_files, earlier_files_max);
 }
 
 /// Moves the record's state into its history.
 void end_boot(software_record& r) {
-  auto files = r.state->foreign;
+  auto foreign = r.state->foreign;
   for (auto& one : r.earlier_foreign)
-    if (files.size() < foreign_files_max &&
-        std::ranges::count(files, one.digest, &loaded_file::digest) == 0)
-      files.push_back(std::move(one));
-  r.earlier_foreign = std::move(files);
-  std::vector<digest_prefix> packages;
-  for (const auto& [id, is_sure] : r.state->packages)
-    if (is_sure)
-      packages.push_back(id);
-  const std::set<digest_prefix> newest(packages.begin(), packages.end());
-  for (const auto id : r.earlier_packages)
-    if (packages.size() < used_packages_max && !newest.contains(id))
-      packages.push_back(id);
-  r.earlier_packages = std::move(packages);
+    if (foreign.size() < foreign_files_max &&
+        std::ranges::count(foreign, one.digest, &loaded_file::digest) == 0)
+      foreign.push_back(std::move(one));
+  r.earlier_foreign = std::move(foreign);
+  auto all = files_of(*r.state);
+  all.insert(all.end(), r.earlier_files.begin(), r.earlier_files.end());
+  std::set<digest_prefix> seen;
+  r.earlier_files.clear();
+  for (const auto one : all)
+    if (seen.size() < earlier_files_max && seen.insert(one).second)
+      r.earlier_files.push_back(one);
+  r.earlier_files.shrink_to_fit();
 }
 
 } // namespace
+
+std::vector<digest_prefix> files_of(const software_state& state) {
+  auto out = state.distrusted;
+  for (const auto& file : state.foreign)
+    out.push_back(shortened_digest(file.digest));
+  for (const auto& digest : state.allowed)
+    out.push_back(shortened_digest(digest));
+  out.insert(out.end(), state.packaged.begin(), state.packaged.end());
+  return out;
+}
 
 bytes encode_software_state(const software_state& state) {
   octet_writer out;
   out(stored_software_version);
   software_state_parts(out, state);
-  for (const auto& [id, is_sure] : state.packages)
-    out(id, is_sure);
   return out.take();
 }
 
@@ -70,10 +80,6 @@ result<software_state> decode_software_state(byte_view stored) {
   in.know(version == stored_software_version, version);
   software_state out;
   software_state_parts(in, out);
-  while (in.left() > 0) {
-    const auto id = in.number(sizeof(digest_prefix));
-    in(out.packages[id]);
-  }
   CUSTOS_CHECK(in.finish());
   return out;
 }
@@ -96,23 +102,19 @@ result<software_record> decode_software_record(byte_view stored) {
 
 std::shared_ptr<const software_record> next_record(std::shared_ptr<const software_record> before,
                                                    std::shared_ptr<const software_state> state,
-                                                   std::int64_t boot, std::int64_t at) {
-  if (!state && (!before || !before->is_current))
+                                                   std::int64_t boot) {
+  if (before && before->state == state && before->boot == boot)
     return before;
   auto out = before ? *before : software_record();
-  if (state && before && before->boot != boot) {
+  if (before && before->boot != boot) {
     end_boot(out);
-  } else if (state && before && state->doubt == software_doubt::wrong_log) {
+  } else if (before && state->doubt == software_doubt::wrong_log) {
     auto kept = *before->state; // A wrong log must not erase what an earlier one has proved.
     kept.doubt = state->doubt;
     state = std::make_shared<const software_state>(std::move(kept));
   }
-  out.is_current = state != nullptr;
-  if (state) {
-    out.state = std::move(state);
-    out.boot = boot;
-    out.at = at;
-  }
+  out.state = std::move(state);
+  out.boot = boot;
   return std::make_shared<const software_record>(std::move(out));
 }
 

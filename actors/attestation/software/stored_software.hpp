@@ -13,10 +13,12 @@ bytes encode_software_record(const software_record& record);
 /// Fails in the same cases.
 result<software_record> decode_software_record(byte_view stored);
 
-/// Returns the record after accepted evidence, whose state is null if it had no log. `before` may
-/// be null, and so is the result if the host has never sent a log.
+/// Returns all files that the state has.
+std::vector<digest_prefix> files_of(const software_state& state);
+/// Returns the record after accepted evidence with this state. `before` may be null, and is itself
+/// returned after a renewal.
 std::shared_ptr<const software_record> next_record(std::shared_ptr<const software_record> before,
                                                    std::shared_ptr<const software_state> state,
-                                                   std::int64_t boot, std::int64_t at);
+                                                   std::int64_t boot);
 
 } // namespace custos::attestation

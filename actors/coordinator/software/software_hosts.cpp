@@ -4,7 +4,6 @@
 #include "adapters/text/strings.hpp"
 
 #include <map>
-#include <set>
 
 namespace custos::coordinator {
 
@@ -40,13 +39,11 @@ void add_older_software(software_host& to, software_host older) {
   for (auto& file : older.earlier_files)
     if (std::ranges::count(to.earlier_files, file.sha256, &foreign_file::sha256) == 0)
       to.earlier_files.push_back(std::move(file));
-  std::set<protocol::package_use> uses(to.has_run.begin(), to.has_run.end());
   for (auto& use : older.has_run) {
     if (!is_same_boot && use.when == "this-boot")
       use.when = "earlier-boot";
-    uses.insert(std::move(use));
+    protocol::add_use(std::move(use), to.has_run);
   }
-  to.has_run.assign(uses.begin(), uses.end());
 }
 
 void count_software(const software_host& host, std::int64_t now, protocol::software_overview& to) {

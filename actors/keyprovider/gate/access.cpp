@@ -64,8 +64,9 @@ std::string_view trust_in_tpm(const token_facts& facts, const config_snapshot& c
 std::string_view software_of(const token_facts& facts, const config_snapshot& config) {
   if (!facts.loaded_software)
     return facts.software;
-  const auto state =
-      attestation::software_judge(config).standing_of(*facts.loaded_software, facts.host).state;
+  const auto state = attestation::software_judge(config, attestation::config_origin::maybe_preview)
+                         .standing_of(*facts.loaded_software, facts.host)
+                         .state;
   for (const auto known :
        {software_states::packaged, software_states::foreign, software_states::unproven})
     if (state == known)

@@ -79,7 +79,7 @@ token_facts verdict_claims(const host_record& host) {
   out.image_version = host.last.image_version;
   out.secure_boot = host.last.secure_boot;
   out.ima_entries = host.last.ima_entries;
-  if (host.software && host.software->is_current)
+  if (host.software && host.is_software_current)
     out.loaded_software = host.software->state;
   out.accepted_boot = host.last.accepted_boot;
   out.findings = host.last.findings;

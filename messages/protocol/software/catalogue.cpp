@@ -54,10 +54,6 @@ bool is_banned(const software_package& package, const config_snapshot& config) {
                      [&](const auto& named) { return is_banned_by(named.second, package); });
 }
 
-bool is_trusted(const software_package& package, const config_snapshot& config) {
-  return has_trusted_origin(package, config) && !is_banned(package, config);
-}
-
 std::string allowance_name(const allowance_scope& scope) {
   return crypto::hex(scope.digest) + (scope.group.empty() ? "" : "." + scope.group);
 }
@@ -65,7 +61,7 @@ std::string allowance_name(const allowance_scope& scope) {
 std::optional<allowance_scope> read_allowance_name(std::string_view name) {
   const auto dot = name.find('.');
   const auto digest = read_file_digest(name.substr(0, dot));
-  if (!digest || dot + 1 == name.size())
+  if (!digest || *digest == code_digest{} || dot + 1 == name.size())
     return std::nullopt;
   return allowance_scope{*digest, dot == name.npos ? "" : std::string(name.substr(dot + 1))};
 }

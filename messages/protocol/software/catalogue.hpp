@@ -28,7 +28,6 @@ bool has_trusted_origin(const software_package& package, const config_snapshot& 
 /// Returns whether the ban names the package, or what it was built from.
 bool is_banned_by(const software_ban& ban, const software_package& package);
 bool is_banned(const software_package& package, const config_snapshot& config);
-bool is_trusted(const software_package& package, const config_snapshot& config);
 
 struct allowance_scope {
   code_digest digest{};

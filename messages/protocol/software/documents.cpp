@@ -1,5 +1,6 @@
 #include "messages/protocol/software/documents.hpp"
 
+#include <algorithm>
 #include <array>
 
 namespace custos::protocol {
@@ -23,6 +24,15 @@ std::string foreign_files_in_words(const software_standing& standing) {
 }
 
 } // namespace
+
+void add_use(package_use use, std::vector<package_use>& to) {
+  const auto key_of = [](const package_use& one) { return std::tie(one.package, one.version); };
+  const auto at = std::ranges::lower_bound(to, key_of(use), {}, key_of);
+  if (at == to.end() || key_of(*at) != key_of(use))
+    to.insert(at, std::move(use));
+  else if (at->when == "possibly" || use.when == "this-boot")
+    at->when = use.when;
+}
 
 void keep_first_files(software_standing& standing, std::size_t files_max) {
   if (standing.files.size() <= files_max)

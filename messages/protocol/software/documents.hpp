@@ -31,6 +31,8 @@ struct package_use {
   friend auto operator<=>(const package_use&, const package_use&) = default;
 };
 BOOST_DESCRIBE_STRUCT(package_use, (), (package, version, when))
+/// Adds a use to a sorted list, which keeps only the surest and latest one of each version.
+void add_use(package_use use, std::vector<package_use>& to);
 
 struct software_host {
   std::string host;
@@ -41,10 +43,11 @@ struct software_host {
   std::uint64_t entries = 0;
   std::vector<foreign_file> earlier_files = {}; ///< Those of earlier boots that are still foreign.
   std::vector<package_use> has_run = {};        ///< Only of the package that was asked about.
+  bool omits_files = false; ///< The node could not remember all files of the last measured boot.
 };
 BOOST_DESCRIBE_STRUCT(software_host, (),
-                      (host, software, at, measured_at, boot_order, entries, earlier_files,
-                       has_run))
+                      (host, software, at, measured_at, boot_order, entries, earlier_files, has_run,
+                       omits_files))
 inline bool keeps_empty(const software_host& /*host*/, const void* /*member*/) {
   return false;
 }

@@ -13,9 +13,9 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr const char* in_no_index =
-    "no signed index on this host lists it. Upgrade it, or have an administrator run `custos "
-    "software add` with its file";
+constexpr const char* in_no_index = "no signed index on this host lists this file. Upgrade it, or "
+                                    "have an administrator run `custos "
+                                    "software add` with its file";
 
 result<loaded_index> load_index(const signed_index& index) {
   loaded_index out;

@@ -128,11 +128,13 @@ class Software(JoinedSiteTest):
         self.custos("host-group", "create", "db", "--hosts", "db-*")
         self.custos("software", "allow", "web-1:/usr/bin/shell", f"web-1:{sha256(b'x')[:12]}", "--group", "db")
         self.assertIn("/dev/shm/.x", self.refusal(), "the host is not in that group")
+        self.assertIn("has allowed files", self.custos("host-group", "delete", "db", "--yes", check=False).stderr)
+        self.script("software", "allow", sha256(b"x"), "--group", "", code=64)
         self.custos("software", "allow", "web-1:/usr/bin/shell", sha256(b"x"))
         self.assertEqual((self.refusal(), self.findings()), ("", set()))
 
         self.assertIn("web-1", self.script("software", "disallow", sha256(b"x")).stderr, "the guard warns")
-        self.assertEqual(self.findings(), {"software-unknown"})
+        self.assertEqual(self.findings(), {"software-foreign"})
         self.stack.agent("web-1", "attest")
         self.assertIn("/dev/shm/.x", self.refusal())
         self.boot(MARKER, packaged("shell", "2"))
@@ -157,6 +159,34 @@ class Software(JoinedSiteTest):
         self.custos("software", "distrust", "test", "--yes")
         self.stack.agent("web-1", "attest")
         self.assertIn("whose source is not trusted", self.refusal())
+
+    def test_a_ban_outweighs_an_allowance_and_finds_a_host_with_many_foreign_files(self):
+        self.load(packaged("tool", "1"))
+        self.custos("software", "allow", "web-1:/usr/bin/tool")
+        for name in ("tool", "late"):
+            self.custos("software", "add", self.repository.add(name, "1"))
+        banner = self.user_with("TrustedAdmin.ConfigureHostMetadata")
+        self.assertEqual(banner("software", "ban", "tool").returncode, 0, "although it cannot list the hosts")
+        self.stack.agent("web-1", "attest")
+        self.assertIn("tool 1, which is banned", self.refusal())
+        self.assertIn("outweighs", self.custos("software", "allow", "web-1:/usr/bin/tool", check=False).stderr)
+        self.custos("software", "ban", "late")
+        self.load(*files(40), packaged("late", "1"))
+        self.assertRegex(self.custos("software", "list", "--package", "late"), "web-1 +late +1 +this-boot")
+
+    def test_a_shared_file_names_both_versions_and_the_history_follows_a_rename(self):
+        self.custos("software", "add",
+                    self.repository.add("shell", "2", files={"usr/bin/shell": program("shell", "1")}))
+        banned = self.script("software", "ban", "shell", "1")
+        self.assertNotIn("secrets", banned.stderr, "the host keeps its keys")
+        self.assertRegex(self.custos("software", "list", "--package", "shell"), r"1 +possibly\s+web-1 +shell +2 +poss")
+        self.load(loaded("/tmp/x", b"x"))
+        self.boot(MARKER)
+        self.wait_connected("web-1")
+        self.custos("host", "rename", "web-1", "web-9", "--yes")
+        self.stack.stop("n1")
+        self.stack.start_node("n1")
+        self.assertRegex(self.custos("software", "list"), "web-9 +/tmp/x .* in an earlier boot")
 
     def test_forged_expired_and_foreign_indexes_are_refused(self):
         r = self.repository

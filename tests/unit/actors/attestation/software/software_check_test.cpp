@@ -169,9 +169,19 @@ TEST_F(software_check_test, a_ban_spares_a_file_that_another_version_has) {
   ban("xz", "1");
   EXPECT_EQ(attest().state, "packaged");
   ban("xz", "2");
-  EXPECT_EQ(standing().reason, "rules-changed");
+  EXPECT_EQ(standing().state, "foreign") << "this is known before the host attests";
   EXPECT_EQ(attest().files.at(0).why, "banned");
   EXPECT_TRUE(was_log_needed);
+}
+
+TEST_F(software_check_test, a_ban_counts_even_if_a_restore_has_repeated_the_revision) {
+  add("xz", "1", {"xz"});
+  run("xz");
+  attest();
+  ban("xz", "1");
+  --config.revision;
+  config.fingerprint = "other";
+  EXPECT_EQ(attest().state, "foreign");
 }
 
 TEST_F(software_check_test, a_receipt_counts_only_unchanged_in_its_cluster_and_run_of_the_tpm) {
@@ -188,21 +198,27 @@ TEST_F(software_check_test, a_receipt_counts_only_unchanged_in_its_cluster_and_r
 }
 
 TEST_F(software_check_test, the_largest_receipt_and_record_fit_their_limits) {
-  for (std::size_t i = 0; i < used_packages_max + used_allowances_max + 100; ++i) {
+  std::vector<std::string> trusted, banned;
+  for (std::size_t i = 0; i < packaged_files_max + distrusted_files_max + 300; ++i) {
     const auto name = std::string(250, 'x') + std::to_string(i);
-    if (i <= used_packages_max)
-      add(std::to_string(i), "1", {name});
-    else if (i <= used_packages_max + used_allowances_max)
+    if (i <= packaged_files_max)
+      trusted.push_back(name);
+    else if (i <= packaged_files_max + used_allowances_max)
       config.software_allowances[crypto::hex(crypto::sha256(as_bytes(name)))] = {};
+    else
+      banned.push_back(name);
     run(name);
   }
+  add("trusted", "1", trusted);
+  add("banned", "1", banned);
+  ban("banned", "1");
   EXPECT_EQ(attest().files.size(), foreign_files_max);
   EXPECT_LE(make_software_receipt(bytes(32), *progress, 0).size(), software_receipt_bytes_max);
   const auto state = std::make_shared<const software_state>(progress->state);
-  const auto record = next_record(next_record(nullptr, state, 1, 10), state, 2, 20);
+  const auto record = next_record(next_record(nullptr, state, 1), state, 2);
   const auto stored = encode_software_record(*record);
   EXPECT_EQ(encode_software_record(decode_software_record(stored).value()), stored);
-  EXPECT_EQ(record->earlier_packages.size(), used_packages_max);
+  EXPECT_EQ(record->earlier_files.size(), earlier_files_max);
 }
 
 TEST_F(software_check_test, receipts_always_give_the_verdict_of_the_whole_log) {
@@ -232,14 +248,13 @@ TEST_F(software_check_test, receipts_always_give_the_verdict_of_the_whole_log) {
         break;
       default:
         run(any(programs) + (random() % 8 == 0 ? "!" : ""));
-        if (progress)
-          attest();
+        attest();
       }
       const auto predicted = progress ? standing().state : "unknown";
       const auto state = attest().state;
       const auto whole = check(host.log.binary(), host.value(), std::nullopt);
       ASSERT_EQ(state, software_judge(config).standing_of(whole->state, "web-1").state) << seed;
-      ASSERT_TRUE(predicted != "packaged" || state == "packaged") << seed;
+      ASSERT_TRUE(predicted == state || predicted == "unknown") << seed;
     }
   }
 }
