@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""Measures three servers with hosts that measure their software, and a large catalogue: memory as the catalogue
-grows, a boot of all hosts at once, the reports, and an idle host's renewal beside that of a host without IMA."""
+"""Measures three servers with hosts that measure their software, and a large catalogue: memory as the
+catalogue grows, a boot of all hosts at once, the reports, and an idle host's renewal beside that of a host
+without IMA."""
 
 import argparse
 import base64
+import functools
 import hashlib
 import pathlib
 import re
@@ -17,7 +19,7 @@ from comparison.keys import CONNECTIONS
 from comparison.site import Site, open_site
 from ima_lists import entry
 from key_cluster import PROVIDER, KeyCluster
-from load_client import Result, alternate, calls_of, median, server_us
+from load_client import alternate, calls_of, median, server_us
 
 FILES_PER_PACKAGE = 250
 # A small Debian server loads about so much.
@@ -34,7 +36,7 @@ def packed(digests: list[bytes]) -> str:
 
 def resident_mib(nodes: KeyCluster) -> float:
     """Returns the mean of the nodes."""
-    texts = [pathlib.Path(f"/proc/{pid}/status").read_text() for pid in nodes.pids]
+    texts = [pathlib.Path(f"/proc/{pid}/status").read_text(encoding="utf-8") for pid in nodes.pids]
     return statistics.mean(int(re.findall(r"VmRSS:\s+(\d+)", text)[0]) for text in texts) / 1024
 
 
@@ -48,8 +50,8 @@ def fill_catalogue(nodes: KeyCluster, digests: int) -> None:
             "files": packed(files), "paths": packed([one[-8:] for one in files])})
         if (number + 1) % (packages // 4) == 0:
             count, grown = (number + 1) * FILES_PER_PACKAGE, resident_mib(nodes) - empty
-            print(f"{count} digests: {grown:.0f} MiB more on each node, {grown * 2**20 / count:.0f} bytes a digest",
-                  flush=True)
+            print(f"{count} digests: {grown:.0f} MiB more on each node, "
+                  f"{grown * 2**20 / count:.0f} bytes a digest", flush=True)
     began = time.monotonic()
     nodes.stack.stop("n3")
     nodes.stack.start_node("n3")
@@ -72,13 +74,14 @@ def make_fleet(site: Site, nodes: KeyCluster, name: str, hosts: int, is_measurin
 
 def compare(site: Site, nodes: KeyCluster) -> None:
     fleets = [make_fleet(site, nodes, name, CONNECTIONS, name == "with") for name in ("with", "without")]
-    for what, mix, options in (("an idle host's renewal", "attest", {}), ("a boot", "reboot-storm", {"again": True})):
-        def turn(fleet: pathlib.Path, mix: str = mix, options: dict[str, bool] | None = options) -> Result:
-            return site.load.run(mix, 2, closed=True, fleet=fleet, **nodes.servers(), **(options or {}))
-        now, plain = alternate(9, lambda: turn(fleets[0]), lambda: turn(fleets[1]))
+    for what, mix, options in (("an idle host's renewal", "attest", {}),
+                               ("a boot", "reboot-storm", {"again": True})):
+        now, plain = alternate(9, *(functools.partial(site.load.run, mix, 2, closed=True, fleet=fleet,
+                                                      **nodes.servers(), **options) for fleet in fleets))
         ratios = statistics.quantiles(server_us(a) / server_us(b) for a, b in zip(now, plain))
         print(f"{what}: {ratios[1]:.2f} of that of a host without IMA (quartiles {ratios[0]:.2f} and "
-              f"{ratios[2]:.2f}); {median(now, server_us):.0f} and {median(plain, server_us):.0f} µs", flush=True)
+              f"{ratios[2]:.2f}); {median(now, server_us):.0f} and {median(plain, server_us):.0f} µs",
+              flush=True)
 
 
 def boot_all(site: Site, nodes: KeyCluster, hosts: int) -> None:
@@ -94,7 +97,8 @@ def boot_all(site: Site, nodes: KeyCluster, hosts: int) -> None:
         began = time.monotonic()
         said = nodes.stack.custos(*command, check=False).stdout.splitlines()
         print(f"custos {' '.join(command)}: {time.monotonic() - began:.1f} s, {len(said)} lines; "
-              f"{next((line for line in said if re.search('trusted software|Foreign', line)), '')}", flush=True)
+              f"{next((line for line in said if re.search('trusted software|Foreign', line)), '')}",
+              flush=True)
 
 
 def main() -> None:
@@ -104,7 +108,8 @@ def main() -> None:
     parser.add_argument("--digests", type=int, default=1_000_000)
     a = parser.parse_args()
     with open_site(a.binaries) as site:
-        nodes = site.part("three servers", lambda folder: KeyCluster(folder, site.binaries, ("n1", "n2", "n3")))
+        nodes = site.part("three servers",
+                          lambda folder: KeyCluster(folder, site.binaries, ("n1", "n2", "n3")))
         fill_catalogue(nodes, a.digests)
         compare(site, nodes)
         boot_all(site, nodes, a.hosts)

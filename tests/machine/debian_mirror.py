@@ -10,7 +10,8 @@ import urllib.request
 
 class Mirror:
     def __init__(self, release):
-        listed = subprocess.run(["apt-get", "indextargets", "--format", "$(RELEASE) $(REPO_URI)", "Origin: Debian"],
+        listed = subprocess.run(["apt-get", "indextargets", "--format", "$(RELEASE) $(REPO_URI)",
+                                 "Origin: Debian"],
                                 check=True, capture_output=True, text=True).stdout
         uris = dict(line.split() for line in listed.splitlines())
         main, security = (next(uri for suite, uri in uris.items() if suite.endswith("-security") == wanted)

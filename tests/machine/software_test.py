@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A machine runs only packaged software. It upgrades real packages and its kernel, and reboots, without a foreign
-file and without an administrator. Foreign code ends its keys within a minute, wherever it runs from.
+"""A machine runs only packaged software. It upgrades real packages and its kernel, and reboots, without a
+foreign file and without an administrator. Foreign code ends its keys within a minute, wherever it runs from.
 Run by `./dev machines --software`; --binaries says where the programs are."""
 
 import base64
@@ -19,7 +19,7 @@ from manual_blocks import as_administrator, blocks_of
 RECORDED = HERE.parent / "data/software"
 IMA_LOG = "/sys/kernel/security/ima/binary_runtime_measurements"
 UPGRADED = "libssl3 openssh-server openssh-client openssh-sftp-server"
-GET_KEY = "custos-host get-key --provider secrets --ciphertext /var/lib/secret.ckek --create --out /run/secret"
+GET_KEY = "custos-host get-key --provider secrets --ciphertext /root/secret.ckek --create --out /run/secret"
 MEMFD = ('$n = "changed"; $fd = syscall(319, $n, 0); open(F, ">&=$fd"); open(I, "/root/true-3"); '
          'local $/; syswrite(F, <I>); open(R, "/proc/self/fd/$fd"); close(F); $^F = 99; '
          'exec {"/proc/self/fd/" . fileno(R)} "true" or die $!')
@@ -50,7 +50,7 @@ class Software(Updates):
             shutil.copy(PACKAGING / "software" / source, root / target)
         (root / "DEBIAN").mkdir()
         (root / "DEBIAN/control").write_text("Package: custos-host\nVersion: 1\nArchitecture: amd64\n"
-                                             "Maintainer: Custos <custos@example.org>\nDescription: this build\n")
+                                             "Maintainer: Custos <custos@example.org>\nDescription: ours\n")
         self.stack.run("dpkg-deb", "-Znone", "--build", root, self.folder / "custos-host_1_amd64.deb")
         shutil.rmtree(root / "DEBIAN")
         return root
@@ -81,7 +81,8 @@ class Software(Updates):
     def follow_manual(self, heading):
         for where, commands in blocks_of(heading, "hosts/software.md"):
             self.say(commands.strip())
-            said = (as_administrator(self.stack, f"cd {self.folder}\n{commands}") if where == "your machine" else
+            said = (as_administrator(self.stack,
+                                     f"cd {self.folder}\n{commands}") if where == "your machine" else
                     self.machine.run(f"exec 2>&1\n{commands}", seconds=INITRAMFS_SECONDS_MAX))
             self.show("\n".join(said.splitlines()[-8:]))
 
@@ -89,7 +90,8 @@ class Software(Updates):
         self.host("custos-host attest")
         software = self.stack.custos_json("software", "list")["hosts"][0]
         self.expect(f"none of {software['entries']} entries is foreign, now or in an earlier boot",
-                    software["software"] == {"state": "packaged"} and "earlier_files" not in software, software)
+                    software["software"] == {"state": "packaged"} and "earlier_files" not in software,
+                    software)
 
     def restart(self):
         self.show(f"up in {self.machine.reboot():.0f} s with {self.machine.run('uname -r').strip()}")
@@ -98,7 +100,8 @@ class Software(Updates):
     def upgrades(self):
         self.say("apt upgrades packages and the kernel")
         before = self.machine.run("uname -r")
-        said = self.apt("dist-upgrade") + self.apt(f"--reinstall install {UPGRADED} linux-image-6.12-cloud-amd64")
+        said = self.apt("dist-upgrade")
+        said += self.apt(f"--reinstall install {UPGRADED} linux-image-6.12-cloud-amd64")
         lines = [line for line in said.splitlines() if "custos-host:" in line]
         self.show("\n".join(lines))
         self.expect("it has only uploaded, and nobody has to do anything",
@@ -114,7 +117,8 @@ class Software(Updates):
 
     def foreign_code(self):
         self.machine.run("for n in 1 2 3; do cp /bin/true /root/true-$n; echo $n >>/root/true-$n; done\n"
-                         "cp -L /usr/lib/x86_64-linux-gnu/libz.so.1 /root/libchanged.so; echo >>/root/libchanged.so")
+                         "cp -L /usr/lib/x86_64-linux-gnu/libz.so.1 /root/libchanged.so\n"
+                         "echo >>/root/libchanged.so")
         for name, command in FOREIGN.items():
             self.say(command.splitlines()[-1])
             began = time.monotonic()
@@ -134,7 +138,8 @@ class Software(Updates):
         for what, command in (("another policy", "echo 'dont_measure fsmagic=0x01021994' "
                                                  ">/sys/kernel/security/ima/policy"),
                               ("kexec", "echo 0 >/proc/sys/kernel/kexec_load_disabled")):
-            self.expect(f"root cannot get {what}", self.machine.run(command, check=False).returncode != 0, command)
+            self.expect(f"root cannot get {what}", self.machine.run(command, check=False).returncode != 0,
+                        command)
 
     def record(self, logs):
         """Keeps the logs, and of each package in the catalogue the digests that they have."""
@@ -165,5 +170,6 @@ class Software(Updates):
 
 
 if __name__ == "__main__":
-    run_scenario(__doc__, Software, Software.with_software, ("--dracut", "use dracut in place of initramfs-tools"),
+    run_scenario(__doc__, Software, Software.with_software,
+                 ("--dracut", "use dracut in place of initramfs-tools"),
                  ("--record", "keep the logs in tests/data/software"))

@@ -9,7 +9,8 @@ import time
 
 
 def run(*command, stdin=None):
-    return subprocess.run([str(word) for word in command], input=stdin, capture_output=True, check=True).stdout
+    return subprocess.run([str(word) for word in command], input=stdin, capture_output=True,
+                          check=True).stdout
 
 
 def program(name, version):
@@ -70,7 +71,8 @@ class Repository:
     def release(self, signer=None, codename="stable", age_days=0, valid_days=7, origin="Test"):
         """Returns an InRelease for the current packages."""
         index, made = self.index(), time.time() - age_days * 86400
-        text = (f"Origin: {origin}\nCodename: {codename}\nDate: {email.utils.formatdate(made, usegmt=True)}\n"
+        text = (f"Origin: {origin}\nCodename: {codename}\n"
+                f"Date: {email.utils.formatdate(made, usegmt=True)}\n"
                 f"Valid-Until: {email.utils.formatdate(made + valid_days * 86400, usegmt=True)}\n"
                 "Architectures: all\nComponents: main\nSHA256:\n"
                 f" {hashlib.sha256(index).hexdigest()} {len(index)} main/binary-all/Packages\n")
@@ -87,14 +89,16 @@ class AptRoot:
 
     def __init__(self, folder, repository):
         self.folder = folder
-        for name in ("etc/apt/apt.conf.d", "etc/apt/preferences.d", "var/lib/apt/lists/partial", "var/log/apt",
+        for name in ("etc/apt/apt.conf.d", "etc/apt/preferences.d", "var/lib/apt/lists/partial",
+                     "var/log/apt",
                      "var/cache/apt/archives/partial", "var/lib/dpkg/info", "var/lib/dpkg/updates"):
             (folder / name).mkdir(parents=True)
         (folder / "var/lib/dpkg/status").touch()
         (folder / "etc/apt/sources.list").write_text(
             f"deb [arch=all signed-by={repository.signer.keyring}] copy:{repository.folder} stable main\n")
         (folder / "apt.conf").write_text(
-            f'Dir "{folder}/"; Dir::State::status "{folder}/var/lib/dpkg/status"; APT::Sandbox::User "root";\n'
+            f'Dir "{folder}/"; Dir::State::status "{folder}/var/lib/dpkg/status";\n'
+            'APT::Sandbox::User "root";\n'
             f'DPkg::Options {{ "--root={folder}"; "--force-not-root"; "--log={folder}/dpkg.log"; }};\n'
             'Acquire::GzipIndexes "true";\n')
         self.environment = {"APT_CONFIG": str(pathlib.Path(folder, "apt.conf"))}

@@ -120,15 +120,18 @@ class Software(JoinedSiteTest):
         self.load(loaded("/dev/shm/.x\x1b[2J", b"x"), loaded("/usr/bin/shell", b"edited"))
         self.assertIn("/usr/bin/shell (differs from shell 2)", self.refusal())
         self.assertEqual(self.refusal("disk"), "", "other providers go on")
-        self.assertRegex(self.custos("software", "list"), r"web-1 +/dev/shm/\.x\\x1b\[2J +\w+ +in no known package")
+        self.assertRegex(self.custos("software", "list"),
+                         r"web-1 +/dev/shm/\.x\\x1b\[2J +\w+ +in no known package")
         self.assertEqual(self.findings(), {"software-foreign"})
         self.assertIn("software", self.custos("provider", "why", "secrets", "web-1", check=False).stdout)
         self.assertIn("Foreign files", self.custos("report", check=False).stdout)
 
         self.custos("host-group", "create", "db", "--hosts", "db-*")
-        self.custos("software", "allow", "web-1:/usr/bin/shell", f"web-1:{sha256(b'x')[:12]}", "--group", "db")
+        self.custos("software", "allow", "web-1:/usr/bin/shell", f"web-1:{sha256(b'x')[:12]}", "--group",
+                    "db")
         self.assertIn("/dev/shm/.x", self.refusal(), "the host is not in that group")
-        self.assertIn("has allowed files", self.custos("host-group", "delete", "db", "--yes", check=False).stderr)
+        self.assertIn("has allowed files",
+                      self.custos("host-group", "delete", "db", "--yes", check=False).stderr)
         self.script("software", "allow", sha256(b"x"), "--group", "", code=64)
         self.custos("software", "allow", "web-1:/usr/bin/shell", sha256(b"x"))
         self.assertEqual((self.refusal(), self.findings()), ("", set()))
@@ -169,7 +172,8 @@ class Software(JoinedSiteTest):
         self.assertEqual(banner("software", "ban", "tool").returncode, 0, "although it cannot list the hosts")
         self.stack.agent("web-1", "attest")
         self.assertIn("tool 1, which is banned", self.refusal())
-        self.assertIn("outweighs", self.custos("software", "allow", "web-1:/usr/bin/tool", check=False).stderr)
+        self.assertIn("outweighs",
+                      self.custos("software", "allow", "web-1:/usr/bin/tool", check=False).stderr)
         self.custos("software", "ban", "late")
         self.load(*files(40), packaged("late", "1"))
         self.assertRegex(self.custos("software", "list", "--package", "late"), "web-1 +late +1 +this-boot")
@@ -179,7 +183,8 @@ class Software(JoinedSiteTest):
                     self.repository.add("shell", "2", files={"usr/bin/shell": program("shell", "1")}))
         banned = self.script("software", "ban", "shell", "1")
         self.assertNotIn("secrets", banned.stderr, "the host keeps its keys")
-        self.assertRegex(self.custos("software", "list", "--package", "shell"), r"1 +possibly\s+web-1 +shell +2 +poss")
+        self.assertRegex(self.custos("software", "list", "--package", "shell"),
+                         r"1 +possibly\s+web-1 +shell +2 +poss")
         self.load(loaded("/tmp/x", b"x"))
         self.boot(MARKER)
         self.wait_connected("web-1")
@@ -206,7 +211,8 @@ class Software(JoinedSiteTest):
                 ("does not list this package", [old_release, old_index]),
                 ("does not have the digest", [good, None, bytes(package.stat().st_size)])):
             self.assertIn(why, self.offer(package, *arguments))
-        self.assertEqual([one["package"] for one in self.stack.custos_json("software", "packages")], ["shell"])
+        self.assertEqual([one["package"] for one in self.stack.custos_json("software", "packages")],
+                         ["shell"])
         self.assertEqual(self.offer(package, r.release(age_days=40, valid_days=99)), "")
         self.assertIn("was replaced", self.offer(r.add("tool", "0"), r.release(age_days=50, valid_days=99)))
 
@@ -256,13 +262,16 @@ class Software(JoinedSiteTest):
         self.assertEqual(list(self.apt.folder.glob("etc/apt/apt.conf.d/*")), [])
 
     def test_root_disks_and_kept_keys_never_depend_on_software(self):
-        for option in (("--claim", "software=packaged", "--claim", "phase=initramfs"), ("--days-without-node", 1)):
+        for option in (("--claim", "software=packaged", "--claim", "phase=initramfs"),
+                       ("--days-without-node", 1)):
             self.assertIn("no claim about software",
                           self.custos("provider", "set", "secrets", *option, "--yes", check=False).stderr)
         root = {"op": "generate", "context": base64url(b"root:" + 36 * b"a"), "label": {"kind": "root"}}
-        self.assertIn("never open a root disk", self.stack.ask_agent("web-1", provider="secrets", **root)["message"])
+        self.assertIn("never open a root disk",
+                      self.stack.ask_agent("web-1", provider="secrets", **root)["message"])
         self.assertIn("key", self.stack.ask_agent("web-1", provider="disk", **root))
-        self.assertIn("root disk of web-1", self.custos("provider", "set", "disk", "--claim", "software=packaged",
+        self.assertIn("root disk of web-1",
+                      self.custos("provider", "set", "disk", "--claim", "software=packaged",
                                                         "--yes", check=False).stderr)
 
     def test_the_catalogue_survives_a_rekey_and_a_restore(self):
@@ -274,19 +283,23 @@ class Software(JoinedSiteTest):
         phrase, backup = self.folder / "phrase", self.folder / "site.custos-backup"
         phrase.write_text("a passphrase of many words\n")
         phrase.chmod(0o600)
-        self.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup, "--passphrase-file", phrase)
+        self.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup, "--passphrase-file",
+                    phrase)
         stored = [s.node_json("n1", f"/config/v1/software-{kind}")["objects"]
                   for kind in ("sources", "bans", "allowances", "packages")]
 
         def on_laptop(*words):
             return s.run(self.binaries / "custos", *words,
-                         env={"HOME": str(self.folder), "XDG_CONFIG_HOME": str(self.folder / "laptop")}).stdout
+                         env={"HOME": str(self.folder),
+                              "XDG_CONFIG_HOME": str(self.folder / "laptop")}).stdout
         on_laptop("login", self.custos("admin", "token", "ann").strip())
         on_laptop("cluster", "rekey", "--yes")
         began = time.time()
-        wait_for("the host attests under the new keys", lambda: s.agent("web-1", "attest", check=False).returncode == 0
+        wait_for("the host attests under the new keys",
+                 lambda: s.agent("web-1", "attest", check=False).returncode == 0
                  and s.status_of("web-1")["last_attested"] > began and not self.refusal())
-        self.assertEqual([json.loads(on_laptop("--json", "software", what)) for what in ("rules", "packages")], before)
+        self.assertEqual([json.loads(on_laptop("--json", "software", what)) for what in ("rules",
+                                                                                         "packages")], before)
 
         s.stop("n1")
         restored = Stack(self.folder / "restored", self.binaries)
