@@ -12,6 +12,7 @@ import re
 import statistics
 import sys
 import time
+import typing
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "tests" / "system"))
@@ -24,6 +25,8 @@ from load_client import alternate, calls_of, median, server_us
 FILES_PER_PACKAGE = 250
 # A small Debian server loads about so much.
 LOADED_PACKAGES, LOADED_FILES_PER_PACKAGE = 125, 4
+CALLS: list[tuple[str, str, dict[str, typing.Any]]] = [("an idle host's renewal", "attest", {}),
+                                                       ("a boot", "reboot-storm", {"again": True})]
 
 
 def digest_of(package: int, file: int) -> bytes:
@@ -74,8 +77,7 @@ def make_fleet(site: Site, nodes: KeyCluster, name: str, hosts: int, is_measurin
 
 def compare(site: Site, nodes: KeyCluster) -> None:
     fleets = [make_fleet(site, nodes, name, CONNECTIONS, name == "with") for name in ("with", "without")]
-    for what, mix, options in (("an idle host's renewal", "attest", {}),
-                               ("a boot", "reboot-storm", {"again": True})):
+    for what, mix, options in CALLS:
         now, plain = alternate(9, *(functools.partial(site.load.run, mix, 2, closed=True, fleet=fleet,
                                                       **nodes.servers(), **options) for fleet in fleets))
         ratios = statistics.quantiles(server_us(a) / server_us(b) for a, b in zip(now, plain))

@@ -47,6 +47,9 @@ std::string wider_rule(const std::string& field, const bj::object& refusal,
     return set + " --images " + list_with(access, "images", value);
   if (field == "/access/hosts")
     return set + " --hosts " + list_with(access, "hosts", text_of(refusal, "host"));
+  if (field == "/access/claims/software")
+    return value.empty() ? "custos-host software on"
+                         : "custos software list " + text::shell_operand(text_of(refusal, "host"));
   const auto claim = field.substr(field.rfind('/') + 1);
   auto claims = json::object_of(access, "claims");
   if (value.empty()) {

@@ -79,6 +79,14 @@ result<bj::value> tell_why(session& s, const why_arguments& a) {
     return answer;
   if (gets)
     return bj::value(admission_in_words(a, told));
+  const auto unchecked = text::printable(text::joined(json::texts_of(told, "unchecked_on")));
+  if (json::text_of(told, "opens_its_keys") == "unknown")
+    return bj::value(
+        "It is unknown whether " + a.host + " gets keys of " + a.provider + ", because " +
+        unchecked +
+        " did not answer, and no other node has seen it.\nTo see why: custos cluster status");
+  if (!unchecked.empty())
+    s.warn("This may be out of date, because " + unchecked + " did not answer.");
   const auto why = refusal_in(told);
   auto reason = text::printable(why.message);
   // The advice is then about the quarantine, although another check has refused the host first.

@@ -70,13 +70,27 @@ result<chosen_file> reported_file(session& s, const std::string& host, const std
 }
 
 result<chosen_file> file_to_allow(session& s, const std::string& typed) {
-  if (const auto digest = protocol::read_file_digest(text::lower_case(typed)))
+  if (const auto digest = protocol::read_file_digest(text::lower_case(typed))) {
+    if (*digest == code_digest{})
+      return field_error(errc::invalid_argument, typed, "no file has this digest");
     return chosen_file{*digest, ""};
+  }
   if (const auto colon = typed.find(':');
       colon != typed.npos && is_host_name(typed.substr(0, colon)))
     return reported_file(s, typed.substr(0, colon), typed.substr(colon + 1));
   CUSTOS_TRY(const auto digest, crypto::sha256_of_file(typed));
   return chosen_file{digest, text::printable(typed)};
+}
+
+/// Writes a ban or an allowance. Where it has an empty note, the stored one stays if it can be
+/// read.
+result<void> put_exception(session& s, object_kind kind, const std::string& name,
+                           bj::object document) {
+  if (const auto stored = read_software_objects(s, kind))
+    for (const auto& [member, value] : json::object_of(*stored, name))
+      if (json::text_of(document, member).empty())
+        document[member] = value;
+  return change_software_object(s, kind, name, document);
 }
 
 result<void> allow_files(session& s, const allow_arguments& a) {
@@ -91,9 +105,9 @@ result<void> allow_files(session& s, const allow_arguments& a) {
     CUSTOS_TRY(chosen.emplace_back(), file_to_allow(s, typed));
   }
   for (const auto& one : chosen) {
-    CUSTOS_CHECK(change_software_object(s, object_kind::software_allowance,
-                                        protocol::allowance_name({one.digest, a.group}),
-                                        bj::object{{"path", one.path}, {"reason", a.reason}}));
+    CUSTOS_CHECK(put_exception(s, object_kind::software_allowance,
+                               protocol::allowance_name({one.digest, a.group}),
+                               bj::object{{"path", one.path}, {"reason", a.reason}}));
     s.say("Allowed " + (one.path.empty() ? "the file" : one.path) + " with the SHA-256 " +
           crypto::hex(one.digest) + (a.group.empty() ? " on all hosts." : " in " + a.group + "."));
   }
@@ -141,7 +155,7 @@ result<void> ban_package(session& s, const ban_arguments& a) {
   bj::object ban{{"package", a.asked.package}, {"reason", a.reason}};
   if (!a.asked.version.empty())
     ban["version"] = a.asked.version;
-  CUSTOS_CHECK(change_software_object(s, object_kind::software_ban, ban_name(a.asked), ban));
+  CUSTOS_CHECK(put_exception(s, object_kind::software_ban, ban_name(a.asked), ban));
   s.say("Banned " + a.asked.text() + ".");
   if (const auto shown = show_who_has_run(s, a.asked); !shown)
     s.warn("The hosts that have run it cannot be listed: " + shown.failure().message);
@@ -205,7 +219,8 @@ void add_exception_commands(command_set& commands, CLI::App* group) {
   const auto unban = commands.command(group, "unban", "Remove a ban", unban_package);
   for (const auto& one : {ban, unban}) {
     one.command->add_option("package", one.arguments.asked.package, "A package or source package")
-        ->required();
+        ->required()
+        ->check(is_given);
     one.command
         ->add_option("version", one.arguments.asked.version, "Its version; default: all versions")
         ->check(is_given);

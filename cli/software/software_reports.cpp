@@ -87,7 +87,11 @@ result<void> list_software(session& s, const software_list_arguments& a) {
     s.show(rows);
   if (a.host.empty())
     std::cout << software_summary(all) << "\n";
-  if (std::ranges::any_of(all.hosts, [](const auto& one) { return !one.software.files.empty(); }))
+  if (std::ranges::any_of(all.hosts, [](const auto& one) {
+        return std::ranges::any_of(one.software.files, [](const foreign_file& file) {
+          return file.why == "unpackaged" || file.why == "differs";
+        });
+      }))
     s.say("If a file is yours, run `custos software allow HOST:FILE`. If it is from a package, run "
           "`custos-host software upload` on its host.");
   return {};

@@ -6,6 +6,7 @@
 #include "messages/causes.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/config_batch.hpp"
+#include "messages/protocol/software/catalogue.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -208,6 +209,9 @@ result<planned_change> config_state::erasure_of(const config_command& command) c
     return no_such_object("", "there is no " + described(command.kind, command.name));
   if (command.kind == object_kind::host_group)
     CUSTOS_CHECK(check_unused_group(command.name));
+  if (command.kind == object_kind::software_package)
+    CUSTOS_CHECK(protocol::check_removable(
+        std::as_const(view_).software_packages.at(std::string_view(command.name)), view_));
   planned_change out;
   out.writes = true;
   out.objects = table(command.kind).without(command.name);

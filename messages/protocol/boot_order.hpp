@@ -8,6 +8,14 @@
 namespace custos::protocol {
 
 inline constexpr const char* boot_order_member = "boot_order";
+inline constexpr const char* log_order_member = "log_order";
+
+/// Returns the length of the software's log in the host's last verdict, or 0. Within a boot, this
+/// orders verdicts more exactly than the clocks of two nodes.
+inline std::int64_t log_order_of(const host_record& record) {
+  const bool has_log = record.last.accepted && record.software && record.is_software_current;
+  return has_log ? static_cast<std::int64_t>(record.software->state->entries) : 0;
+}
 
 /// Returns two bytes of the attestation key's name, above the TPM's 32-bit count of boots, or 0 if
 /// the node has seen no quote.

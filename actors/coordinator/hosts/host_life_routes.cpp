@@ -4,6 +4,7 @@
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
+#include "actors/coordinator/hosts/judged_hosts.hpp"
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/inventory/audit_details.hpp"
 #include "actors/coordinator/keys/key_handover.hpp"
@@ -17,6 +18,7 @@
 #include "messages/configuration/editable.hpp"
 #include "messages/earlier/cause_in_words.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/boot_order.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/impact/impact.hpp"
 
@@ -192,7 +194,10 @@ void add_key_answer(bj::object& newest, const target_outcomes& said) {
   }
   const bool fails = !json::is_true(newest, "gets_keys") || newest.contains("refused_key") ||
                      json::is_true(newest, "is_locked_out");
-  newest["opens_its_keys"] = fails ? "no" : unchecked.empty() ? "yes" : "unknown";
+  // The node that is away may be the only one that has seen the host.
+  const bool is_unseen =
+      number_of(newest, "at") == 0 && !unchecked.empty() && !json::is_true(newest, "quarantined");
+  newest["opens_its_keys"] = fails && !is_unseen ? "no" : unchecked.empty() ? "yes" : "unknown";
   if (!unchecked.empty())
     newest["unchecked_on"] = std::move(unchecked);
 }
@@ -238,10 +243,12 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
   bj::object newest;
   for (const auto& o : said)
     if (auto answer = answered_object(o))
-      if (newest.empty() || number_of(*answer, "at") > number_of(newest, "at"))
+      if (newest.empty() || is_later_answer(*answer, newest))
         newest = *std::move(answer);
   if (newest.empty())
     co_return c.ends_with(said);
+  for (const auto* const member : {protocol::boot_order_member, protocol::log_order_member})
+    newest.stable_erase(member);
   add_key_answer(newest, said);
   if (json::is_true(newest, "gets_keys"))
     co_await add_provider_health(c.nodes, c.at("provider"), newest);

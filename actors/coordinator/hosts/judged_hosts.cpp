@@ -80,17 +80,21 @@ void set_or_erase(bj::object& in, std::string_view name, const bj::value& value)
 struct signed_boot {
   std::int64_t order = 0; ///< As in boot_order.hpp, or 0 if the evidence was not signed.
   std::int64_t at = 0;
+  std::int64_t log_order = 0; ///< As there.
 };
 
 /// Returns by how many boots `b` is ahead of `a`, if one key has signed the evidence of both and
 /// their times are too close to order them: times have whole seconds, and the nodes' clocks differ.
-/// Otherwise returns 0, because a virtual TPM that is rolled back counts the same boots again.
+/// Within a boot, entries of the software's log count instead. Otherwise returns 0, because a
+/// virtual TPM that is rolled back counts the same boots again.
 std::int64_t boots_between(const signed_boot& a, const signed_boot& b) {
   constexpr std::int64_t clock_difference_s = 60;
   constexpr std::int64_t boots_per_key = 0x1'0000'0000;
   const bool are_comparable = a.order > 0 && b.order > 0 &&
                               a.order / boots_per_key == b.order / boots_per_key &&
                               std::abs(a.at - b.at) <= clock_difference_s;
+  if (are_comparable && a.order == b.order && a.log_order > 0 && b.log_order > 0)
+    return b.log_order - a.log_order;
   return are_comparable ? b.order - a.order : 0;
 }
 
@@ -137,7 +141,7 @@ void merge_records(bj::object& kept, std::int64_t& kept_at, bj::object other,
 
 signed_boot signed_boot_of(const gateway::standing_row& row) {
   const bool is_signed = row.verdict && (row.verdict->accepted || row.failed_since == row.at);
-  return {is_signed ? row.boot : 0, row.at};
+  return {is_signed ? row.boot : 0, row.at, row.log_order};
 }
 
 void merge_rows(gateway::standing_row& kept, gateway::standing_row&& other) {
@@ -188,6 +192,16 @@ later<void> compare_page(cluster_nodes nodes, const newest_hosts& newest, bj::ar
 std::int64_t judged_at(const bj::object& host) {
   return member_in<&host_verdict::at>(json::object_of(host, name_of<&host_entry::verdict>))
       .value_or(0);
+}
+
+bool is_later_answer(const bj::object& answer, const bj::object& than) {
+  const auto place_of = [](const bj::object& one) {
+    return signed_boot{json::number_of(one, protocol::boot_order_member),
+                       json::number_of(one, "at"),
+                       json::number_of(one, protocol::log_order_member)};
+  };
+  const auto ahead = boots_between(place_of(than), place_of(answer));
+  return ahead != 0 ? ahead > 0 : place_of(answer).at > place_of(than).at;
 }
 
 standing_list merge_standings(standing_list a, standing_list b) {

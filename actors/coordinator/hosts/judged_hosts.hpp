@@ -83,4 +83,8 @@ struct all_verdicts {
 /// All pages. A node that is silent is waited for once, not for each page.
 later<all_verdicts> all_judged_hosts(cluster_nodes nodes, std::string parameters = {});
 
+/// Returns whether one node's answer about a host rests on a later verdict than another's. Both
+/// have `at`, and may have the members of boot_order.hpp.
+bool is_later_answer(const boost::json::object& answer, const boost::json::object& than);
+
 } // namespace custos::coordinator

@@ -11,6 +11,7 @@
 #include "actors/keyprovider/register/lockout.hpp"
 #include "adapters/json/cause.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/boot_order.hpp"
 
 #include <boost/json.hpp>
 
@@ -53,6 +54,9 @@ async<http::response> explain_access(const node_ports& ports, const routed_reque
   out["provider"] = provider;
   out["host"] = id;
   out["at"] = host->last.at;
+  if (const auto order = protocol::log_order_of(*host); order != 0)
+    out[protocol::log_order_member] = order;
+  out = protocol::with_boot_order(std::move(out), *host);
   out["gets_keys"] = !refused;
   out["quarantined"] = exclusion_of(*config, id) != host_exclusion::none;
   out["has_usable_primary_key"] = can_make_keys(config->key_providers.find(provider)->second);

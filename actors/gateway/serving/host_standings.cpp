@@ -146,7 +146,7 @@ std::size_t standings_writer::index_of(const protocol::summary_ptr& summary) {
 
 std::size_t standings_writer::size_bytes() const {
   return verdicts_.size() + notes_.size() + facts_.size() + summaries_.size() + rows_.size() +
-         boots_.size() + accepted_.size() + running_.size();
+         boots_.size() + logs_.size() + accepted_.size() + running_.size();
 }
 
 bool standings_writer::add(const host_record& record, const host_condition& condition) {
@@ -155,6 +155,7 @@ bool standings_writer::add(const host_record& record, const host_condition& cond
     return false;
   append_element(running_, condition.running ? std::to_string(index_of(condition.running)) : "-1");
   boots_.append(hosts_ == 0 ? "" : ",").append(std::to_string(protocol::boot_order_of(record)));
+  logs_.append(hosts_ == 0 ? "" : ",").append(std::to_string(protocol::log_order_of(record)));
   rows_.append(hosts_++ == 0 ? "[" : ",[");
   append_quoted_id(rows_, record.host);
   for (const auto number : {static_cast<std::int64_t>(index_of(record.last, condition)),
@@ -174,6 +175,8 @@ std::string standings_writer::finish() const {
   std::string out = R"({"verdicts":[)";
   out.append(verdicts_).append(R"(],"more":)").append(has_more_ ? "true" : "false");
   out.append(R"(,"boots":[)").append(boots_).append("]");
+  if (logs_.find_first_not_of("0,") != std::string::npos)
+    out.append(R"(,"logs":[)").append(logs_).append("]");
   out.append(R"(,"accepted":[)").append(accepted_).append("]");
   out.append(R"(,"notes":[)").append(notes_).append("]");
   out.append(R"(,"facts":[)").append(facts_).append("]");
@@ -216,6 +219,7 @@ std::optional<standings_page> read_standings(const bj::object& answer, std::size
   standings_page out{{}, json::is_true(answer, "more"), json::number_of(answer, "lost_until")};
   const auto& rows = json::array_of(answer, "rows");
   const auto& boots = json::array_of(answer, "boots");
+  const auto& logs = json::array_of(answer, "logs");
   const auto& accepted = json::array_of(answer, "accepted");
   out.rows.reserve(rows.size());
   for (const auto& item : rows) {
@@ -225,6 +229,9 @@ std::optional<standings_page> read_standings(const bj::object& answer, std::size
     if (const auto* const boot = boots.if_contains(out.rows.size());
         boot != nullptr && boot->is_int64())
       row->boot = boot->get_int64();
+    if (const auto* const log = logs.if_contains(out.rows.size());
+        log != nullptr && log->is_int64())
+      row->log_order = log->get_int64();
     if (const auto* const ids = accepted.if_contains(out.rows.size());
         ids != nullptr && ids->is_string())
       row->accepted_boots = ids->get_string();

@@ -68,7 +68,7 @@ private:
   std::map<verdict_key, std::size_t, std::less<>> indexes_;
   std::unordered_map<protocol::summary_ptr, std::size_t> summary_indexes_;
   std::unordered_map<fact_ptr, std::size_t> fact_indexes_;
-  std::string verdicts_, notes_, facts_, summaries_, rows_, boots_, accepted_, running_;
+  std::string verdicts_, notes_, facts_, summaries_, rows_, boots_, logs_, accepted_, running_;
   std::int64_t lost_until_;
   std::size_t hosts_ = 0;
   bool has_more_ = false;
@@ -95,6 +95,7 @@ struct standing_row {
   /// The last acceptance by the node of `verdict`. A merge can make `last_attested` later.
   std::int64_t attested_at_source = 0;
   std::int64_t lost_until = 0; ///< As in host_entry. The reader of all nodes sets it.
+  std::int64_t log_order = 0;  ///< As in boot_order.hpp.
 
   [[nodiscard]] protocol::host_entry entry() const;
 };

@@ -44,7 +44,8 @@ result<void> write_apt_hook(const apt_folders& apt, const host::agent_address& a
 }
 
 result<void> rebuild_initramfs() {
-  const bool has_dracut = is_there("/usr/bin/dracut") && !is_there("/usr/sbin/mkinitramfs");
+  const bool has_dracut = is_there("/usr/bin/dracut") && !(is_there("/usr/sbin/mkinitramfs") &&
+                                                           is_there("/usr/sbin/update-initramfs"));
   const auto command = has_dracut
                            ? std::vector<std::string>{"dracut", "--force", "--regenerate-all"}
                            : std::vector<std::string>{"update-initramfs", "-u", "-k", "all"};

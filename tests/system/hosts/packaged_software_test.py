@@ -123,7 +123,8 @@ class Software(JoinedSiteTest):
         self.assertRegex(self.custos("software", "list"),
                          r"web-1 +/dev/shm/\.x\\x1b\[2J +\w+ +in no known package")
         self.assertEqual(self.findings(), {"software-foreign"})
-        self.assertIn("software", self.custos("provider", "why", "secrets", "web-1", check=False).stdout)
+        self.assertIn("To allow it: custos software list web-1",
+                      self.custos("provider", "why", "secrets", "web-1"))
         self.assertIn("Foreign files", self.custos("report", check=False).stdout)
 
         self.custos("host-group", "create", "db", "--hosts", "db-*")
@@ -138,7 +139,6 @@ class Software(JoinedSiteTest):
 
         self.assertIn("web-1", self.script("software", "disallow", sha256(b"x")).stderr, "the guard warns")
         self.assertEqual(self.findings(), {"software-foreign"})
-        self.stack.agent("web-1", "attest")
         self.assertIn("/dev/shm/.x", self.refusal())
         self.boot(MARKER, packaged("shell", "2"))
         self.assertEqual((self.refusal(), self.findings()), ("", {"software-earlier"}))
@@ -152,7 +152,6 @@ class Software(JoinedSiteTest):
         self.assertRegex(banned.stdout, "web-1 +shell +1 +this-boot")
         self.assertIn("secrets", banned.stderr, "the guard names what the host loses")
         self.assertEqual(self.verdict()["software"]["state"], "foreign")
-        self.stack.agent("web-1", "attest")
         self.assertIn("/usr/bin/shell (from shell 1, which is banned)", self.refusal())
         self.custos("undo", self.last_change(), "--yes")
         self.assertEqual(self.refusal(), "")
@@ -160,7 +159,6 @@ class Software(JoinedSiteTest):
         self.boot(MARKER, packaged("shell", "2"))
         self.assertRegex(self.custos("software", "list", "--package", "shell"), "shell +1 +earlier-boot")
         self.custos("software", "distrust", "test", "--yes")
-        self.stack.agent("web-1", "attest")
         self.assertIn("whose source is not trusted", self.refusal())
 
     def test_a_ban_outweighs_an_allowance_and_finds_a_host_with_many_foreign_files(self):
@@ -170,11 +168,13 @@ class Software(JoinedSiteTest):
             self.custos("software", "add", self.repository.add(name, "1"))
         banner = self.user_with("TrustedAdmin.ConfigureHostMetadata")
         self.assertEqual(banner("software", "ban", "tool").returncode, 0, "although it cannot list the hosts")
-        self.stack.agent("web-1", "attest")
         self.assertIn("tool 1, which is banned", self.refusal())
         self.assertIn("outweighs",
                       self.custos("software", "allow", "web-1:/usr/bin/tool", check=False).stderr)
+        self.assertIn("disallow", self.custos("software", "remove", "tool", "1", "--yes", check=False).stderr)
+        self.custos("software", "ban", "late", "--reason", "a backdoor")
         self.custos("software", "ban", "late")
+        self.assertIn("a backdoor", self.custos("software", "rules"))
         self.load(*files(40), packaged("late", "1"))
         self.assertRegex(self.custos("software", "list", "--package", "late"), "web-1 +late +1 +this-boot")
 
@@ -241,7 +241,6 @@ class Software(JoinedSiteTest):
         self.custos("software", "add", own)
         self.assertEqual(self.refusal(), "")
         self.custos("software", "remove", "own", "1", "--yes")
-        self.stack.agent("web-1", "attest")
         self.assertIn("and 1492 more", self.refusal())
 
     def test_apt_goes_on_while_the_site_is_away(self):

@@ -1,3 +1,4 @@
+#include "actors/coordinator/hosts/judged_hosts.hpp"
 #include "actors/coordinator/software/software_hosts.hpp"
 
 #include <gtest/gtest.h>
@@ -37,6 +38,28 @@ TEST(merged_software_test, notices_a_host_that_withholds_its_log_from_another_no
   const auto rebooted = merged(seen("packaged", 1, 10, 100), seen("off", 2, 0, 200));
   EXPECT_EQ(rebooted.software.state, "off");
   EXPECT_EQ(rebooted.measured_at, 100);
+}
+
+TEST(merged_software_test, the_guard_and_provider_why_take_the_longer_log_of_the_same_second) {
+  const boost::json::object shorter{{"at", 100}, {"boot_order", 1}, {"log_order", 10}};
+  const boost::json::object longer{{"at", 100}, {"boot_order", 1}, {"log_order", 11}};
+  EXPECT_TRUE(is_later_answer(longer, shorter));
+  EXPECT_FALSE(is_later_answer(shorter, longer));
+  const auto row = [](std::uint32_t source, std::int64_t log_order) {
+    gateway::standing_row out;
+    out.verdict = std::make_shared<const host_verdict>([] {
+      host_verdict v;
+      v.accepted = true;
+      return v;
+    }());
+    out.at = out.last_attested = 100;
+    out.boot = 1;
+    out.signed_source = source;
+    out.log_order = log_order;
+    return standing_list{out};
+  };
+  EXPECT_EQ(merge_standings(row(0, 10), row(1, 11)).at(0).signed_source, 1);
+  EXPECT_EQ(merge_standings(row(0, 11), row(1, 10)).at(0).signed_source, 0);
 }
 
 TEST(merged_software_test, ends_where_the_shortest_page_does) {
