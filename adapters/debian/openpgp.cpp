@@ -13,6 +13,7 @@ namespace custos::debian {
 namespace {
 
 constexpr unsigned signature_tag = 2, secret_key_tag = 5, public_key_tag = 6, secret_subkey_tag = 7;
+constexpr std::uint8_t key_revocation_type = 0x20;
 constexpr std::size_t signatures_max = 16;
 
 struct packet {
@@ -86,6 +87,8 @@ result<keyring> read_keyring(byte_view file) {
   auto rest = as_text(file);
   if (!file.empty() && (file[0] & 0x80U) != 0)
     out.packets = to_bytes(file);
+  else if (std::ranges::any_of(file, [](auto byte) { return byte < '\t'; }))
+    return make_error(errc::malformed, "expected either binary or armoured OpenPGP keys");
   else
     for (auto at = rest.find(armour); at != rest.npos; at = rest.find(armour)) {
       rest.remove_prefix(at);
@@ -94,15 +97,19 @@ result<keyring> read_keyring(byte_view file) {
     }
   CUSTOS_TRY(const auto packets, packets_in(out.packets));
   std::set<std::string> fingerprints;
+  std::string key;
   for (const auto& one : packets) {
     if (one.tag == secret_key_tag || one.tag == secret_subkey_tag)
       return make_error(errc::invalid_argument, "expected public keys, and found a secret key");
     if (one.tag == public_key_tag)
-      fingerprints.insert(fingerprint_of(one.body));
+      fingerprints.insert(key = fingerprint_of(one.body));
+    if (one.tag == signature_tag && one.body.size() > 1 && one.body[1] == key_revocation_type)
+      fingerprints.erase(key);
   }
   fingerprints.erase("");
   if (fingerprints.empty())
-    return make_error(errc::malformed, "expected OpenPGP public keys, and found none");
+    return make_error(errc::malformed,
+                      "expected OpenPGP public keys, and found none that is not revoked");
   out.fingerprints.assign(fingerprints.begin(), fingerprints.end());
   return out;
 }

@@ -12,7 +12,8 @@ struct keyring {
   bytes packets;                         ///< The binary form, which gpgv needs.
   std::vector<std::string> fingerprints; ///< Those of the primary keys, sorted, in lower-case hex.
 };
-/// Reads public keys, binary or armoured. Fails if there are none, or if there is a secret key.
+/// Reads public keys, binary or armoured. Revoked ones get no fingerprint. Fails if there are none,
+/// or if there is a secret key.
 result<keyring> read_keyring(byte_view file);
 
 /// Fails unless the text is one signed message with a few signatures, and nothing else. Other

@@ -4,6 +4,7 @@
 #include "adapters/debian/openpgp.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/strings.hpp"
+#include "cli/commands.hpp"
 #include "cli/software/software_calls.hpp"
 #include "cluster/config/deb_record.hpp"
 #include "messages/configuration/config_codec.hpp"
@@ -30,7 +31,12 @@ result<void> trust_source(session& s, const source_arguments& a) {
   if (!keys)
     return field_error(errc::invalid_argument, a.keyring,
                        keys.failure().message + ". Use the file that apt has under Signed-By");
-  software_source source{a.name, keys->packets, keys->fingerprints, {}, a.origin};
+  software_source source{
+      a.name, keys->packets, keys->fingerprints, {}, a.origin == cleared ? "" : a.origin};
+  if (a.origin.empty()) {
+    CUSTOS_TRY(const auto stored, read_software_objects(s, object_kind::software_source));
+    source.origin = json::text_of(json::object_of(stored, a.name), "origin");
+  }
   for (const auto& codename : a.codenames)
     if (std::ranges::count(source.codenames, codename) == 0)
       source.codenames.push_back(codename);
@@ -114,8 +120,9 @@ void add_catalogue_commands(command_set& commands, CLI::App* group) {
       ->allow_extra_args(false)
       ->take_all()
       ->required();
-  trust.command->add_option("--origin", trust.arguments.origin,
-                            "The value that the field Origin must have; default: any");
+  trust.command->add_option(
+      "--origin", trust.arguments.origin,
+      "The value that the field Origin must have; none: any; default: as before, or any");
   const auto distrust = commands.command(
       group, "distrust", "Stop trusting a source and its packages", distrust_source);
   distrust.command->add_option("name", distrust.arguments.name, "The source")->required();

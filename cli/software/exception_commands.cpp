@@ -152,6 +152,9 @@ result<void> ban_package(session& s, const ban_arguments& a) {
     return field_error(errc::invalid_argument, a.asked.text(),
                        "expected a name and then a version, without patterns or '" +
                            a.asked.text().substr(at, 1) + "'. See `custos software packages`");
+  if (a.asked.package.find(':') != std::string::npos || a.asked.version.starts_with("0:"))
+    return field_error(errc::invalid_argument, a.asked.text(),
+                       "expected no architecture and no epoch 0. See `custos software packages`");
   bj::object ban{{"package", a.asked.package}, {"reason", a.reason}};
   if (!a.asked.version.empty())
     ban["version"] = a.asked.version;

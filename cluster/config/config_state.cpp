@@ -209,9 +209,12 @@ result<planned_change> config_state::erasure_of(const config_command& command) c
     return no_such_object("", "there is no " + described(command.kind, command.name));
   if (command.kind == object_kind::host_group)
     CUSTOS_CHECK(check_unused_group(command.name));
-  if (command.kind == object_kind::software_package)
-    CUSTOS_CHECK(protocol::check_removable(
-        std::as_const(view_).software_packages.at(std::string_view(command.name)), view_));
+  if (const auto package = view_.software_packages.find(command.name);
+      command.kind == object_kind::software_package && protocol::is_banned(package->second, view_))
+    return make_error(
+        errc::forbidden,
+        package->second.package +
+            " is banned, and the ban needs its digests. Run `custos software unban` first");
   planned_change out;
   out.writes = true;
   out.objects = table(command.kind).without(command.name);

@@ -77,18 +77,4 @@ bool is_allowed(const code_digest& digest, const std::string& host, const config
          });
 }
 
-result<void> check_removable(const software_package& package, const config_snapshot& config) {
-  if (!is_banned(package, config))
-    return {};
-  for (const auto& [name, allowance] : config.software_allowances)
-    if (const auto scope = read_allowance_name(name);
-        scope && std::ranges::binary_search(package.files, scope->digest))
-      return make_error(
-          errc::forbidden,
-          "the ban of " + package.package +
-              " would no longer outweigh an allowed file. Run `custos software disallow " +
-              crypto::hex(scope->digest) + "` first");
-  return {};
-}
-
 } // namespace custos::protocol

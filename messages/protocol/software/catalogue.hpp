@@ -2,7 +2,6 @@
 // Which packages and files a configuration trusts. Pure.
 
 #include "messages/config.hpp"
-#include "messages/error.hpp"
 
 #include <optional>
 #include <string_view>
@@ -38,8 +37,5 @@ std::string allowance_name(const allowance_scope& scope);
 /// Returns nullopt if the text is not such a name.
 std::optional<allowance_scope> read_allowance_name(std::string_view name);
 bool is_allowed(const code_digest& digest, const std::string& host, const config_snapshot& config);
-
-/// Fails if the package is banned and has an allowed file, which only its digests keep untrusted.
-result<void> check_removable(const software_package& package, const config_snapshot& config);
 
 } // namespace custos::protocol

@@ -148,15 +148,14 @@ result<int> upload_software(const host::agent_address& agent, const software_opt
     upload_for_apt(apt, agent);
     return exit_ok;
   }
+  // A kept copy may be damaged or superseded, so only the search decides what the site lacks.
+  package_uploads kept(agent);
+  CUSTOS_CHECK(upload_queue(apt).upload(kept));
+  attest_after(kept, agent);
   package_uploads uploads(agent);
-  CUSTOS_CHECK(upload_queue(apt).upload(uploads));
-  if (options.only_if_needed)
-    attest_after(uploads, agent);
-  const auto before = uploads.uploaded();
   CUSTOS_CHECK(options.only_if_needed ? search_if_foreign(apt, agent, uploads)
                                       : uploads.upload_installed(apt));
-  if (!options.only_if_needed || uploads.uploaded() != before)
-    attest_after(uploads, agent);
+  attest_after(uploads, agent);
   const bool lacks_some = report_left_out(uploads);
   if (options.only_if_needed)
     return exit_ok;

@@ -171,7 +171,7 @@ class Software(JoinedSiteTest):
         self.assertIn("tool 1, which is banned", self.refusal())
         self.assertIn("outweighs",
                       self.custos("software", "allow", "web-1:/usr/bin/tool", check=False).stderr)
-        self.assertIn("disallow", self.custos("software", "remove", "tool", "1", "--yes", check=False).stderr)
+        self.assertIn("is banned", self.custos("software", "remove", "tool", "1", "--yes", check=False).stderr)
         self.custos("software", "ban", "late", "--reason", "a backdoor")
         self.custos("software", "ban", "late")
         self.assertIn("a backdoor", self.custos("software", "rules"))
@@ -195,6 +195,7 @@ class Software(JoinedSiteTest):
 
     def test_forged_expired_and_foreign_indexes_are_refused(self):
         r = self.repository
+        self.custos("software", "trust", "test", "--keyring", r.signer.keyring, "--codenames", "stable,next")
         old_index, old_release = r.index(), r.release()
         package = r.add("tool", "1")
         good = r.release()
@@ -256,6 +257,9 @@ class Software(JoinedSiteTest):
         self.assertIn("/usr/bin/shell", self.refusal())
         self.on_host("upload", "--if-needed")
         self.assertEqual(self.refusal(), "")
+        damaged = self.apt.folder / "var/lib/apt/custos-queue/batch"
+        damaged.mkdir()
+        (damaged / package.name).touch()
         self.assertIn("has all installed packages", self.on_host("upload").stdout)
         self.on_host("off", "--no-rebuild")
         self.assertEqual(list(self.apt.folder.glob("etc/apt/apt.conf.d/*")), [])

@@ -52,6 +52,11 @@ TEST(openpgp_test, a_signed_message_may_have_only_signatures) {
 TEST(openpgp_test, a_keyring_needs_a_public_key_and_may_have_no_secret_one) {
   EXPECT_EQ(read_keyring(bytes{0xC6, 1, 4}).value().fingerprints.at(0).size(), 40);
   EXPECT_FALSE(read_keyring(bytes{0xC6, 1, 4, 0xC5, 1, 4}));
+  EXPECT_FALSE(read_keyring(bytes{0xC6, 1, 4, 0xC2, 2, 4, 0x20})) << "it is revoked";
+  const std::string armoured =
+      "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nxgEE\n-----END PGP PUBLIC KEY BLOCK-----\n";
+  EXPECT_TRUE(read_keyring(as_bytes(armoured)));
+  EXPECT_FALSE(read_keyring(as_bytes(armoured + "\xC6\x01\x04")));
   EXPECT_FALSE(read_keyring(as_bytes("<html>")));
 }
 
