@@ -232,6 +232,7 @@ test("give a colleague a role, and only what it allows is offered", async ({ pag
   await expect(page.getByRole("navigation").getByRole("link")).toHaveText([
     "Overview",
     "Hosts",
+    "Software",
     "Tasks",
     "Servers",
   ]);

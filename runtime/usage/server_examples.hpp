@@ -12,6 +12,14 @@ inline constexpr std::string_view server_examples = R"(
   custos-host get-key --ciphertext volume.ckek | cryptsetup open --key-file - /dev/vdb data
 # custos-host token
   custos-host token --audience vault | vault write auth/jwt/login role=web jwt=-
+# custos-host software
+  custos-host software on
+# custos-host software on
+  custos-host software on
+# custos-host software off
+  custos-host software off
+# custos-host software upload
+  custos-host software upload
 # custos-transit add
   custos-transit add sops --token-file ~/.vault-token
   custos-transit add vault --host-group vault --replace

@@ -32,7 +32,7 @@ constexpr std::array help_groups{
     help_group{"custos", "Access", "admin password user role principal"},
     help_group{"custos", "Configuration as a file", "apply export vcenter"},
     help_group{"custos", "Diagnosis", "eventlog evidence ek kmip"},
-    help_group{"custos-host", "This host", "inspect join status attest announce token"},
+    help_group{"custos-host", "This host", "inspect join status attest announce token software"},
     help_group{"custos-host", "Keys", "get-key put-key exec rewrap vm"},
     help_group{"custos-host", "Data volumes",
                "bind unbind refresh-volumes restore-volume unlock-volume"},
