@@ -120,14 +120,18 @@ void host_client::write_key_requests() {
                             R"({"ciphertext":")" + ciphertext_ + R"("})");
 }
 
+std::string host_client::take_key_answer(const answer& a) {
+  if (a.status == 401)
+    host_.forget_token();
+  return a.good() ? std::string() : a.reason();
+}
+
 task<std::string> host_client::generate() {
-  const auto a = co_await connection_.ask(generate_);
-  co_return a.good() ? std::string() : a.reason();
+  co_return take_key_answer(co_await connection_.ask(generate_));
 }
 
 task<std::string> host_client::decrypt() {
-  const auto a = co_await connection_.ask(decrypt_);
-  co_return a.good() ? std::string() : a.reason();
+  co_return take_key_answer(co_await connection_.ask(decrypt_));
 }
 
 task<std::string> host_client::check_keys() {

@@ -53,6 +53,9 @@ private:
   /// In the shortest form that the node takes (actors/host/agent/evidence_form.hpp).
   task<answer> send_evidence(const std::string& quoted);
   void write_key_requests();
+  /// Returns why a key request failed, or nothing. Like the agent, it drops a token that was
+  /// refused, so that the next attempt attests again.
+  std::string take_key_answer(const answer& a);
 
   const node_requests& node_;
   virtual_host& host_;
