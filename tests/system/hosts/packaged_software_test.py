@@ -171,7 +171,8 @@ class Software(JoinedSiteTest):
         self.assertIn("tool 1, which is banned", self.refusal())
         self.assertIn("outweighs",
                       self.custos("software", "allow", "web-1:/usr/bin/tool", check=False).stderr)
-        self.assertIn("is banned", self.custos("software", "remove", "tool", "1", "--yes", check=False).stderr)
+        self.assertIn("is banned",
+                      self.custos("software", "remove", "tool", "1", "--yes", check=False).stderr)
         self.custos("software", "ban", "late", "--reason", "a backdoor")
         self.custos("software", "ban", "late")
         self.assertIn("a backdoor", self.custos("software", "rules"))
