@@ -125,7 +125,7 @@ struct software_state {
   std::uint64_t catalogue_size = 0; ///< The number of packages at that time.
 };
 
-/// What one node knows of a host's software.
+/// One node's view of a host's software.
 struct software_record {
   std::shared_ptr<const software_state> state; ///< Never null.
   std::int64_t boot = 0; ///< The order of the boot of `state` (protocol/boot_order.hpp).

@@ -1,5 +1,5 @@
 #pragma once
-// What the commands of `custos software` have in common.
+// Shared helpers of the `custos software` commands.
 
 #include "cli/session.hpp"
 #include "messages/config_commands.hpp"

@@ -30,7 +30,7 @@ public:
                                           const std::string& host);
 
 private:
-  /// What the catalogue has of a file, from the least to the most decisive.
+  /// The status of a file in the catalogue, from the least to the most decisive.
   enum class holders : std::uint8_t { none, untrusted, banned, trusted };
   holders holders_of(const code_digest& digest);
   /// Returns whether the catalogue has files with this prefix, and trusts all of them.

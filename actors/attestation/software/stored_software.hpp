@@ -1,5 +1,5 @@
 #pragma once
-// What a node keeps of a host's software, and its binary form in records and receipts. Pure.
+// The stored state of a host's software, and its binary form in records and receipts.
 
 #include "messages/error.hpp"
 #include "messages/software.hpp"

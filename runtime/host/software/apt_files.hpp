@@ -1,5 +1,5 @@
 #pragma once
-// What apt and dpkg have on this machine.
+// Access to the local files of apt and dpkg.
 
 #include "adapters/debian/control.hpp"
 
