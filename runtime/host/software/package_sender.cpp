@@ -1,5 +1,6 @@
 #include "runtime/host/software/package_sender.hpp"
 
+#include "adapters/crypto/crypto.hpp"
 #include "adapters/files/descriptor.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/software/index_check.hpp"
