@@ -133,6 +133,7 @@ custos_room(luks adapters/luks USES files json PRIVATE PkgConfig::CRYPTSETUP PRE
 custos_room(rocksdb adapters/rocksdb USES files octets PRIVATE RocksDB::rocksdb-shared
   PRECOMPILED standard_headers)
 custos_room(process adapters/process USES crypto rocksdb PRECOMPILED standard_headers)
+custos_room(zfs adapters/zfs USES process PRECOMPILED standard_headers)
 custos_room(kmip_codec adapters/kmip USES json PRECOMPILED json_headers)
 # Beast reads header fields octet by octet. Where that function lies in the program makes up to half
 # a microsecond of a key call, and would differ from link to link. The option applies to the whole room,
@@ -150,7 +151,7 @@ custos_room(kmip actors/kmip USES kmip_codec protocol PRECOMPILED json_headers)
 custos_room(gateway actors/gateway WITHOUT serving USES keyprovider serving worker
   PRECOMPILED json_headers)
 custos_room(host actors/host USES ima luks process protocol PRECOMPILED json_headers)
-custos_room(disks actors/disks USES bootloader host initramfs PRECOMPILED json_headers)
+custos_room(disks actors/disks USES bootloader host initramfs zfs PRECOMPILED json_headers)
 custos_room(integrations actors/integrations USES protocol PRIVATE ${NGHTTP2} PRECOMPILED json_headers)
 custos_room(coordinator actors/coordinator USES configuration rocksdb serving worker PRECOMPILED json_headers)
 # The coordinator's contract is part of its OpenAPI document.
@@ -183,7 +184,7 @@ if(CUSTOS_WITH_CAF)
     PRECOMPILED json_headers)
   # What `custos` is made of. It waits for people and servers, and with less optimising it is compiled in
   # two thirds of the time.
-  custos_room(cli cli USES attestation cluster coordinator keyprovider program)
+  custos_room(cli cli USES attestation cluster coordinator keyprovider program zfs)
   target_compile_options(custos_cli PRIVATE "$<$<CONFIG:Release>:-O1>")
 
   add_executable(custos runtime/custos_main.cpp)

@@ -38,7 +38,7 @@ endforeach()
 
 foreach(unit initramfs/custos-refresh-root.service initramfs/custos-refresh-root.timer
     systemd/custos-refresh-volumes.service systemd/custos-refresh-volumes.timer systemd/custos-zfs-import@.service
-    systemd/custos-backup.service systemd/custos-backup.timer systemd/custos-backup-watch.service
+    systemd/custos-zfs.service systemd/custos-backup.service systemd/custos-backup.timer systemd/custos-backup-watch.service
     software/custos-software.service software/custos-software.timer vm/custos-vm.service)
   get_filename_component(name "${unit}" NAME)
   install_text("${unit}" "${prefix}/lib/systemd/system/${name}")

@@ -22,6 +22,7 @@ SUBJECTS_BY_PREFIX = {
     "adapters/kmip/": "keys faults",
     "adapters/luks/": "root",
     "adapters/tpm/": "hosts fleet root",
+    "adapters/zfs/": "root",
     "bench/": "",
     "bench/load/": "cluster coordinator",
     "cli/": "coordinator changes hosts manual years site",

@@ -4,12 +4,14 @@
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/octets/octets.hpp"
+#include "adapters/zfs/datasets.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/disaster/chosen_backup.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/disaster/luks_header.hpp"
 #include "cli/disaster/offline_key.hpp"
 #include "messages/protocol/gateway/key_wire.hpp"
+#include "messages/protocol/host/dataset_binding.hpp"
 #include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <unistd.h>
@@ -59,10 +61,28 @@ result<rewrap_item> read_key_to_open(const open_key_arguments& a) {
   return out;
 }
 
-result<void> open_key_offline(session&, const open_key_arguments& a) {
-  if (a.out.empty() && ::isatty(STDOUT_FILENO) == 1)
-    return field_error(errc::invalid_argument, "--out",
-                       "the key is binary. Name a file, or send it into a pipe");
+/// Returns the key that opens the dataset. After an interrupted change, its property has several.
+result<crypto::secret_bytes> open_dataset_key(const open_key_arguments& a) {
+  CUSTOS_TRY(const auto value, zfs::own_property(a.from, protocol::dataset_property));
+  CUSTOS_TRY(const auto keys, protocol::read_dataset_binding(value));
+  auto why = make_error(errc::not_found, a.from + " has no key from Custos. Name the dataset that "
+                                                  "was bound, or use the recovery key");
+  if (keys.empty())
+    return why;
+  auto with = a.with;
+  CUSTOS_CHECK(with.take_passphrase());
+  CUSTOS_TRY(const auto chosen, choose_backup(a.backup, with, false));
+  for (const auto& one : keys) {
+    auto key = open_with_backup(chosen.cluster, one.item.ciphertext, one.item.context);
+    const auto opens = key ? zfs::test_key(a.from, *key) : key.failure();
+    if (opens)
+      return key;
+    why = opens.failure();
+  }
+  return why;
+}
+
+result<crypto::secret_bytes> open_volume_key(const open_key_arguments& a) {
   CUSTOS_TRY(const auto item, read_key_to_open(a));
   CUSTOS_TRY(const auto parsed, keyprovider::parse_ciphertext(item.ciphertext));
   if (!keyprovider::check_context(parsed, item.context))
@@ -72,7 +92,16 @@ result<void> open_key_offline(session&, const open_key_arguments& a) {
   auto with = a.with;
   CUSTOS_CHECK(with.take_passphrase());
   CUSTOS_TRY(const auto chosen, choose_backup(a.backup, with, false));
-  CUSTOS_TRY(const auto key, open_with_backup(chosen.cluster, item.ciphertext, item.context));
+  return open_with_backup(chosen.cluster, item.ciphertext, item.context);
+}
+
+result<void> open_key_offline(session&, const open_key_arguments& a) {
+  const bool is_dataset = zfs::may_name_dataset(a.from) && zfs::list_tree(a.from);
+  if (a.out.empty() && ::isatty(STDOUT_FILENO) == 1)
+    return field_error(errc::invalid_argument, "--out",
+                       std::string(is_dataset ? "the key is secret" : "the key is binary") +
+                           ". Name a file, or send it into a pipe");
+  CUSTOS_TRY(const auto key, is_dataset ? open_dataset_key(a) : open_volume_key(a));
   if (!a.out.empty())
     return files::write_new_output(a.out, std::array{key.reveal_secret()}, 0600);
   if (!files::write_all(STDOUT_FILENO, key.reveal_secret()))
@@ -87,7 +116,8 @@ void add_open_key_command(command_set& commands, CLI::App* group) {
       group, "open-key", "Decrypt the key of a volume or a ciphertext with a backup, offline",
       open_key_offline);
   a.backup.add_to(c)->required();
-  add_file(c, "DEVICE-OR-FILE", a.from, "A LUKS2 volume, a backup of its header, or a ciphertext")
+  add_file(c, "DEVICE-OR-FILE", a.from,
+           "A LUKS2 volume, a backup of its header, a ZFS dataset, or a ciphertext")
       ->required();
   a.with.add_to(c);
   c->add_option("--context", a.context, "Context of the ciphertext; default: from FILE.context");

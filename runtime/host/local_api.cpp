@@ -1,6 +1,7 @@
 #include "runtime/host/local_api.hpp"
 
 #include "actors/host/client/boot_digest.hpp"
+#include "actors/host/client/key_line.hpp"
 #include "actors/host/keys/kept_key.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
@@ -200,7 +201,7 @@ void local_api::release(json::object& o, const std::string& op, unsigned uid,
     bj::object others;
     if (!k->ciphertext.empty())
       others["ciphertext"] = crypto::base64url(k->ciphertext);
-    respond(key_line(*k->key, others));
+    respond(host::key_line(*k->key, others));
   };
   if (may_keep)
     calls_.ask<key_ready>(kept_keys_, agent_budget, *std::move(request), finish);

@@ -1,6 +1,5 @@
 #include "runtime/host/local_socket.hpp"
 
-#include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/cause.hpp"
 #include "adapters/process/agent_connections.hpp"
 #include "messages/causes.hpp"
@@ -131,18 +130,6 @@ bool is_owner(unsigned uid) {
 
 crypto::secret_bytes error_line(const error& e) {
   return crypto::secret_bytes(as_bytes(error_text(e)));
-}
-
-crypto::secret_bytes key_line(const crypto::secret_bytes& key, const bj::object& others) {
-  const auto text = crypto::base64url_of(key);
-  const auto tail = (others.empty() ? "\"" : "\",") + bj::serialize(others).substr(1);
-  constexpr std::string_view head = R"({"key":")";
-  crypto::secret_bytes out(head.size() + text.size() + tail.size());
-  auto* at = out.writable_secret().data();
-  at = std::copy(head.begin(), head.end(), at);
-  at = std::copy_n(text.reveal_secret().data(), text.size(), at);
-  std::copy(tail.begin(), tail.end(), at);
-  return out;
 }
 
 result<std::unique_ptr<local_listener>>

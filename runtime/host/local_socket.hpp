@@ -52,9 +52,6 @@ using local_handler = std::function<void(std::string_view line, unsigned uid, lo
 result<std::unique_ptr<local_listener>>
 listen_for_consumers(http::io_pool& pool, local_socket_options options, local_handler h);
 
-/// The line {"key":"...",others}; leaves no copy of the key.
-crypto::secret_bytes key_line(const crypto::secret_bytes& key, const boost::json::object& others);
-
 /// Names of the members are ours: what an error says as one line of JSON.
 crypto::secret_bytes error_line(const error& e);
 

@@ -48,8 +48,14 @@ inline constexpr std::string_view server_examples = R"(
 # custos-host bind
   custos-host bind /dev/vdb
   custos-host bind /dev/vdb --from-clevis
+  custos-host bind rpool/guests
 # custos-host unbind
   custos-host unbind /dev/vdb
+  custos-host unbind rpool/guests
+# custos-host open-datasets
+  custos-host open-datasets
+# custos-host may-start-guests
+  custos-host may-start-guests
 # custos-host restore-volume
   custos-host restore-volume /dev/vdb --ciphertext data.ckek
 # custos-host refresh-volumes

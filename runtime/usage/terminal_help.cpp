@@ -34,8 +34,9 @@ constexpr std::array help_groups{
     help_group{"custos", "Diagnosis", "eventlog evidence ek kmip"},
     help_group{"custos-host", "This host", "inspect join status attest announce token software"},
     help_group{"custos-host", "Keys", "get-key put-key exec rewrap vm"},
-    help_group{"custos-host", "Data volumes",
-               "bind unbind refresh-volumes restore-volume unlock-volume"},
+    help_group{
+        "custos-host", "Data volumes",
+        "bind unbind refresh-volumes restore-volume unlock-volume open-datasets may-start-guests"},
     help_group{"custos-host", "Root disk",
                "bind-root unbind-root check-boot refresh-root restore-root show-recovery-key"},
     help_group{"custos-host", "Used by the initramfs",

@@ -1,10 +1,10 @@
 #include "runtime/host/consumer/labelled_question.hpp"
 
+#include "actors/host/client/key_line.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
-#include "runtime/host/local_socket.hpp"
 
 #include <filesystem>
 
@@ -15,7 +15,7 @@ result<json::object> ask_with_label(const host::agent_address& agent, boost::jso
                                     const crypto::secret_bytes* key) {
   const auto ask = [&] {
     return key == nullptr ? host::ask_agent(agent, question)
-                          : host::ask_agent(agent, key_line(*key, question));
+                          : host::ask_agent(agent, host::key_line(*key, question));
   };
   std::error_code failed;
   const auto path = std::filesystem::absolute(file, failed).lexically_normal();

@@ -1,5 +1,6 @@
 #include "runtime/host/disks/disk_commands.hpp"
 
+#include "actors/disks/datasets/commands.hpp"
 #include "actors/disks/root/bind/given_up_keys.hpp"
 #include "actors/disks/root/bind/refresh_root.hpp"
 #include "actors/disks/root/bind/volume_key.hpp"
@@ -7,6 +8,7 @@
 #include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/disks/boot_agent.hpp"
 #include "runtime/host/disks/check_commands.hpp"
+#include "runtime/host/disks/guest_commands.hpp"
 
 #include <memory>
 
@@ -27,6 +29,12 @@ struct arguments {
 
 void add_device(CLI::App* to, std::string& device) {
   runtime::add_file(to, "device", device, "The LUKS2 volume, such as /dev/vda2")->required();
+}
+
+/// Adds to the help of the operand that it may be a dataset.
+void allow_dataset(CLI::App* to) {
+  auto* const device = to->get_option("device");
+  device->description(device->get_description() + "; or an encrypted ZFS dataset, as POOL/DATASET");
 }
 
 void add_settings_folder(CLI::App* to, folders& in) {
@@ -104,32 +112,54 @@ void add_data_volume_commands(const command_adder& add, const host::agent_addres
   a->to_bind.provider = "disk";
 
   auto* c = add("bind",
-                "Let cryptsetup and crypttab open a LUKS2 data volume while this host is attested: "
-                "adds a key slot and a recovery key, and tests both",
-                [a, &agent] { return volumes::bind(agent, a->to_bind); });
+                "Open a LUKS2 data volume or a ZFS dataset while this host is attested. A volume "
+                "gets a key slot and a recovery key; a dataset's only key is replaced",
+                [a, &agent] {
+                  return datasets::is_dataset(a->in, a->to_bind.device)
+                             ? datasets::bind(agent, a->in, a->to_bind)
+                             : volumes::bind(agent, a->to_bind);
+                });
   add_bind_options(c, a->to_bind);
+  allow_dataset(c);
   c->add_flag(
        "--moved", a->to_bind.is_moved,
        "The volume comes from another host: open it with the key from `custos host give-keys`")
       ->excludes("--password-file", "--key-file", "--from-clevis");
 
   c = add("unbind",
-          "Remove the key slot of a data volume; passphrases and the recovery key are kept",
-          [a, &agent] { return unbind(agent, a->in, a->to_unbind); });
+          "Remove the key slot of a data volume; passphrases and the recovery key are kept. A ZFS "
+          "dataset gets a new passphrase, from the terminal or --password-file",
+          [a, &agent] {
+            return datasets::is_dataset(a->in, a->to_unbind.device)
+                       ? datasets::unbind(agent, a->in, a->to_unbind)
+                       : unbind(agent, a->in, a->to_unbind);
+          });
   add_unbind_options(c, a->to_unbind);
+  allow_dataset(c);
 
-  c = add("restore-volume", "Put a lost token back into the header of a data volume",
-          [a, &agent] { return restore_token(agent, a->in, a->to_restore); });
+  c = add("restore-volume",
+          "Put a lost token back into the header of a data volume, or into a ZFS dataset",
+          [a, &agent] {
+            return datasets::is_dataset(a->in, a->to_restore.device)
+                       ? datasets::restore(agent, a->in, a->to_restore)
+                       : restore_token(agent, a->in, a->to_restore);
+          });
   add_restore_options(c, a->to_restore);
+  allow_dataset(c);
 
   add("refresh-volumes",
-      "Re-encrypt the keys in the headers of data volumes under the current primary keys, and "
+      "Re-encrypt the keys of data volumes and ZFS datasets under the current primary keys, and "
       "replace sealed recovery keys that were shown",
       [a, &agent, &host] {
         check_request request;
         request.agent = agent;
         request.in = a->in;
-        auto code = refresh_volumes(request, [](const error& e) { return runtime::complain(e); });
+        const auto complain = [](const error& e) { return runtime::complain(e); };
+        auto code = refresh_volumes(request, complain);
+        const auto of_datasets = datasets::refresh(agent, a->in, complain);
+        if (const int other = of_datasets ? *of_datasets : complain(of_datasets.failure());
+            code && *code == runtime::exit_ok)
+          code = other;
         report_volume_keys(agent, a->in);
         // The timer for root disks ends with their binding, so this one repeats their keys too.
         for (const auto& in : {a->in, folders()})
@@ -167,6 +197,7 @@ void add_commands(const command_adder& add, host::agent_address& agent,
   };
 
   add_data_volume_commands(with_keys, agent, host);
+  add_guest_commands(with_keys, agent);
 
   const auto then_check = [a, &agent, &host](result<int> code) {
     if (code)
@@ -209,8 +240,14 @@ void add_commands(const command_adder& add, host::agent_address& agent,
       "show-recovery-key",
       "Print a recovery key that is sealed in the header of its volume. If the volume is "
       "still bound and its header has room, this is audited and the key is replaced later",
-      [a] { return show_recovery_key(a->device, a->recipient_key); });
+      [a] {
+        const auto in = volumes::data_folders();
+        return datasets::is_dataset(in, a->device)
+                   ? datasets::show_recovery_key(in, a->device, a->recipient_key)
+                   : show_recovery_key(a->device, a->recipient_key);
+      });
   add_device(c, a->device);
+  allow_dataset(c);
   runtime::add_file(c, "--recipient-key", a->recipient_key,
                     "PEM file with the private key of --recovery-recipient")
       ->required();

@@ -1,5 +1,6 @@
 #include "actors/disks/root/bind/given_up_keys.hpp"
 
+#include "actors/disks/datasets/dataset_list.hpp"
 #include "actors/host/keys/kept_key.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/files/files.hpp"
@@ -101,9 +102,16 @@ result<void> repeat_given_up_keys(const host::agent_address& agent, const folder
     return {};
   CUSTOS_TRY(const auto lock, lock_settings(in));
   CUSTOS_TRY(const auto settings, load_settings(in));
+  CUSTOS_TRY(const auto on_zfs, datasets::load_datasets(in));
+  const auto is_bound = [&](const std::string& id) {
+    return settings.volumes.contains(id) ||
+           std::ranges::any_of(on_zfs.datasets, [&id](const auto& known) {
+             return datasets::volume_id_of(known.guid) == id;
+           });
+  };
   CUSTOS_TRY(auto all, load_given_up(in));
   const auto ended = std::erase_if(all.keys, [&](const given_up_key& key) {
-    if (std::time(nullptr) - key.at > given_up_age_s_max || settings.volumes.contains(key.uuid) ||
+    if (std::time(nullptr) - key.at > given_up_age_s_max || is_bound(key.uuid) ||
         is_in_header_again(in, key))
       return true;
     const auto sent = send_given_up(agent, key);

@@ -1,5 +1,6 @@
 #include "actors/disks/root/bind/volume_key.hpp"
 
+#include "actors/disks/datasets/wrapping_key.hpp"
 #include "actors/disks/root/own_slots.hpp"
 #include "actors/host/keys/key_traits.hpp"
 #include "adapters/crypto/crypto.hpp"
@@ -14,9 +15,25 @@ namespace custos::root {
 
 namespace {
 
-/// Returns the keys in the headers that can be read.
-boost::json::array keys_in_headers(const folders& in, const boot_settings& settings) {
+/// Returns the stored keys of the bound datasets. An empty key stands for one that cannot be read.
+result<protocol::dataset_keys> keys_of_datasets(const folders& in) {
+  CUSTOS_TRY(const auto all, datasets::load_datasets(in));
+  protocol::dataset_keys out;
+  for (const auto& known : all.datasets)
+    if (const auto keys = datasets::stored_keys(known.name); keys && !keys->empty())
+      out.insert(out.end(), keys->begin(), keys->end());
+    else
+      out.emplace_back();
+  return out;
+}
+
+/// Returns the keys in the headers and properties that can be read.
+boost::json::array keys_in_headers(const folders& in, const boot_settings& settings,
+                                   const protocol::dataset_keys& on_zfs) {
   std::set<protocol::held_key> keys;
+  for (const auto& one : on_zfs)
+    if (auto key = host::traits_of_key(one.item.ciphertext, one.item.context))
+      keys.insert(*std::move(key));
   for (const auto& [uuid, known] : settings.volumes)
     if (const auto v = open_bound(in.volumes + "/" + uuid, in.kind))
       if (auto key = host::traits_of_key(v->token.key.ciphertext, v->token.key.context)) {
@@ -33,16 +50,18 @@ boost::json::array keys_in_headers(const folders& in, const boot_settings& setti
 result<void> send_volume_report(const host::agent_address& agent, const folders& in) {
   CUSTOS_TRY(const auto settings, load_settings(in));
   boost::json::object report{{"op", "report-volumes"}, {"kind", in.is_root() ? "root" : "data"}};
-  if (!settings.volumes.empty()) {
+  CUSTOS_TRY(const auto on_zfs, keys_of_datasets(in));
+  if (!settings.volumes.empty() || !on_zfs.empty()) {
     CUSTOS_TRY(const auto identity, ask_identity(agent));
     const auto rekey = protocol::rekey_number_of(identity.services);
     report["rekey"] = rekey;
-    report["held_keys"] = keys_in_headers(in, settings);
+    report["held_keys"] = keys_in_headers(in, settings, on_zfs);
     report["has_old_keys"] =
-        rekey != 0 && std::ranges::any_of(settings.volumes, [&](const auto& listed) {
-          const auto v = open_bound(in.volumes + "/" + listed.first, in.kind);
-          return !v || v->token.rekey < rekey;
-        });
+        std::ranges::any_of(on_zfs, [rekey](const auto& key) { return key.rekey < rekey; }) ||
+        (rekey != 0 && std::ranges::any_of(settings.volumes, [&](const auto& listed) {
+           const auto v = open_bound(in.volumes + "/" + listed.first, in.kind);
+           return !v || v->token.rekey < rekey;
+         }));
   }
   CUSTOS_CHECK(host::ask_agent(agent, report));
   return {};

@@ -1,5 +1,7 @@
 #include "actors/disks/root/check/boot_checks.hpp"
 
+#include "actors/disks/datasets/commands.hpp"
+#include "actors/disks/datasets/dataset_list.hpp"
 #include "actors/disks/root/bind/refresh_root.hpp"
 #include "actors/disks/root/check/check_circles.hpp"
 #include "actors/disks/root/crypttab.hpp"
@@ -60,8 +62,10 @@ result<boot_check> run_boot_checks(const check_request& request) {
                             "Delete that file, and bind each data volume again"});
   const auto data = loaded ? *loaded : boot_settings();
   const bool has_root = !settings.volumes.empty();
+  const auto on_zfs = datasets::load_datasets(of_data);
+  const bool has_datasets = !on_zfs || !on_zfs->datasets.empty();
   const bool has_boot_volume =
-      has_root || std::ranges::any_of(data.volumes, [&](const auto& one) {
+      has_root || has_datasets || std::ranges::any_of(data.volumes, [&](const auto& one) {
         return use_at_boot(request.crypttab, one.first, request.in.volumes + "/" + one.first) !=
                boot_use::none;
       });
@@ -76,7 +80,9 @@ result<boot_check> run_boot_checks(const check_request& request) {
     else
       check_later_volumes({}, request, data, out.findings);
     check_data_volumes(request, data, out.findings);
-    check_acceptance(request, has_root ? settings.host : data.host,
+    datasets::check_all(request.agent, of_data, out.findings);
+    const auto& data_host = data.host.empty() && on_zfs ? on_zfs->host : data.host;
+    check_acceptance(request, has_root ? settings.host : data_host,
                      log ? byte_view(*log) : byte_view(), next, out.findings);
   }
   report_to_agent(request.agent, has_boot_volume ? out.findings : boot_findings(), has_root);

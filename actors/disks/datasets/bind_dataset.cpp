@@ -1,0 +1,188 @@
+// `custos-host bind` and `unbind` for a dataset.
+
+#include "actors/disks/datasets/commands.hpp"
+#include "actors/disks/datasets/dataset_tree.hpp"
+#include "actors/disks/datasets/wrapping_key.hpp"
+#include "actors/disks/root/bind/passphrase.hpp"
+#include "actors/disks/root/bind/recovery_key.hpp"
+#include "actors/disks/root/bind/volume_key.hpp"
+#include "adapters/files/files.hpp"
+#include "adapters/process/exit_codes.hpp"
+#include "adapters/process/password_input.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "adapters/zfs/datasets.hpp"
+
+#include <algorithm>
+
+namespace custos::datasets {
+
+namespace {
+
+constexpr std::size_t mount_table_bytes_max = 64U << 20U;
+constexpr std::size_t zfs_passphrase_bytes_min = 8, zfs_passphrase_bytes_max = 512;
+
+/// Returns the dataset's entry, which has another name if the dataset was renamed.
+const known_dataset* entry_with_guid(const dataset_list& all, const std::string& guid) {
+  const auto found = std::ranges::find(all.datasets, guid, &known_dataset::guid);
+  return found == all.datasets.end() ? nullptr : &*found;
+}
+
+result<zfs::dataset> check_bindable_dataset(const root::bind_options& o) {
+  if (o.from_clevis)
+    return field_error(errc::invalid_argument, "--from-clevis",
+                       "Clevis binds only LUKS volumes. Leave the option out");
+  CUSTOS_TRY(const auto tree, zfs::list_tree(o.device));
+  CUSTOS_CHECK(check_encryption_root(tree.front()));
+  CUSTOS_CHECK(check_descendants(tree));
+  CUSTOS_TRY(const auto mounts, files::read_text_file("/proc/self/mounts", mount_table_bytes_max));
+  CUSTOS_CHECK(check_not_needed_by_agent(o.device, mounts));
+  return tree.front();
+}
+
+/// Returns the entry that the binding will have. An earlier one supplies what no option sets.
+result<known_dataset> entry_to_bind(const dataset_list& all, const zfs::dataset& top,
+                                    const root::bind_options& o) {
+  const auto* const earlier = entry_with_guid(all, top.guid);
+  auto out = earlier != nullptr ? *earlier : known_dataset{top.name, top.guid, o.provider};
+  out.name = top.name;
+  if (o.has_provider)
+    out.provider = o.provider;
+  if (o.recovery_recipient == "none") {
+    out.recipient.clear();
+  } else if (!o.recovery_recipient.empty()) {
+    CUSTOS_TRY(const auto recipient, root::read_recipient(o.recovery_recipient));
+    out.recipient = recipient.public_pem();
+  }
+  return out;
+}
+
+/// Loads the current key unless it is loaded. A passphrase that was given must be right.
+result<void> load_current_key(const zfs::dataset& top, const result<working_key>& working,
+                              const root::bind_options& o) {
+  const bool is_given = !o.password_file.empty() || !o.key_file.empty();
+  if (top.is_key_loaded && !is_given)
+    return {};
+  if (!is_given && (working || o.is_moved))
+    return working ? zfs::load_key(top.name, working->passphrase) : working.failure();
+  CUSTOS_TRY(const auto key, root::read_passphrase(o.password_file, o.key_file, top.name));
+  return top.is_key_loaded ? zfs::test_key(top.name, key) : zfs::load_key(top.name, key);
+}
+
+result<crypto::secret_bytes> read_new_passphrase(const root::unbind_options& o) {
+  if (!o.key_file.empty())
+    return field_error(errc::invalid_argument, "--key-file",
+                       "a dataset needs a new passphrase. Give it with --password-file");
+  root::say("ZFS has only one key, so " + o.device +
+            " needs a new passphrase in place of the key from Custos and the recovery key");
+  CUSTOS_TRY(auto passphrase, runtime::read_password(o.password_file, o.device, true));
+  const auto text = as_text(passphrase.reveal_secret());
+  if (text.size() < zfs_passphrase_bytes_min || text.size() > zfs_passphrase_bytes_max ||
+      text.find('\0') != std::string_view::npos)
+    return make_error(errc::invalid_argument, "the new passphrase has " +
+                                                  std::to_string(text.size()) +
+                                                  " bytes. Choose a text of 8 to 512 bytes");
+  return passphrase;
+}
+
+/// Makes the passphrase the dataset's key, unless an interrupted command has done that.
+result<void> switch_to_passphrase(const host::agent_address& agent, const zfs::dataset& top,
+                                  const dataset_keys& keys, const known_dataset& known,
+                                  const crypto::secret_bytes& passphrase) {
+  if (std::ranges::count(known.fingerprints, fingerprint_of_key(passphrase)) != 0)
+    return make_error(errc::forbidden, "this is the recovery key of " + top.name +
+                                           ", which Custos has, too. Choose a new passphrase");
+  if (zfs::test_key(top.name, passphrase))
+    return {};
+  if (!top.is_key_loaded) {
+    auto working = find_working_key(agent, top.name, keys, nullptr);
+    if (!working) {
+      working.failure().message += ". Or run `zfs load-key " + text::shell_operand(top.name) +
+                                   "` with the recovery key first";
+      return working.failure();
+    }
+    CUSTOS_CHECK(zfs::load_key(top.name, working->passphrase));
+  }
+  CUSTOS_CHECK(zfs::change_key(top.name, passphrase));
+  return zfs::test_key(top.name, passphrase);
+}
+
+result<int> forget_missing(const host::agent_address& agent, const root::folders& in,
+                           const std::string& name, const std::string& why) {
+  CUSTOS_CHECK(forget(in, name));
+  root::say(why);
+  root::say(name + " is no longer bound, and no dataset was changed. If the bound one comes back, "
+                   "run this command again to replace its key");
+  root::report_volume_keys(agent, in);
+  return runtime::exit_ok;
+}
+
+} // namespace
+
+bool is_dataset(const root::folders& in, const std::string& operand) {
+  if (!zfs::may_name_dataset(operand))
+    return false;
+  const auto all = load_datasets(in);
+  if (all && all->find(operand) != nullptr)
+    return true;
+  const auto tree = zfs::list_tree(operand);
+  return tree || tree.failure().code != errc::not_found;
+}
+
+result<int> bind(const host::agent_address& agent, const root::folders& in,
+                 const root::bind_options& o) {
+  CUSTOS_TRY(const auto lock, lock_datasets(in));
+  CUSTOS_TRY(const auto top, check_bindable_dataset(o));
+  CUSTOS_TRY(const auto all, load_datasets(in));
+  CUSTOS_TRY(auto known, entry_to_bind(all, top, o));
+  CUSTOS_TRY(auto keys, stored_keys(top.name));
+  CUSTOS_CHECK(root::ask_identity(agent));
+  const auto working = find_working_key(agent, top.name, keys, nullptr);
+  CUSTOS_CHECK(load_current_key(top, working, o));
+  if (working && o.is_moved && !o.has_provider)
+    known.provider = working->stored.provider;
+  if (working && keys.size() > 1) {
+    CUSTOS_CHECK(keep_only(agent, in, known, keys, *working));
+    keys = {working->stored};
+  }
+  if (known.recipient.empty() && !keys.empty() && !keys.front().sealed.empty())
+    root::say("warning: the recovery key was sealed to a recipient, but the new one is only "
+              "printed. Save it, or bind again with --recovery-recipient");
+  CUSTOS_CHECK(replace_key(agent, in, known, keys));
+  root::say(top.name + " is bound to the provider " + known.provider +
+            ", and its key was tested. ZFS has only one key, so the former " +
+            (working ? "recovery key" : "passphrase or key file") + " no longer opens it");
+  root::report_volume_keys(agent, in);
+  return runtime::exit_ok;
+}
+
+result<int> unbind(const host::agent_address& agent, const root::folders& in,
+                   const root::unbind_options& o) {
+  CUSTOS_TRY(const auto lock, lock_datasets(in));
+  CUSTOS_TRY(const auto all, load_datasets(in));
+  const auto tree = zfs::list_tree(o.device);
+  if (const auto* const listed = all.find(o.device); listed != nullptr) {
+    if (!tree && tree.failure().code == errc::not_found)
+      return forget_missing(agent, in, o.device, tree.failure().message);
+    if (tree && !check_identity(tree->front(), *listed))
+      return forget_missing(agent, in, o.device, o.device + " is not the dataset that was bound");
+  }
+  CUSTOS_CHECK(tree);
+  const auto& top = tree->front();
+  CUSTOS_TRY(const auto keys, stored_keys(top.name));
+  const auto* const entry = entry_with_guid(all, top.guid);
+  if (entry == nullptr && keys.empty())
+    return make_error(errc::not_found, top.name + " is not bound: `custos-host bind` does that");
+  CUSTOS_CHECK(check_encryption_root(top));
+  const auto known = entry != nullptr ? *entry : known_dataset{top.name, top.guid};
+  CUSTOS_TRY(const auto passphrase, read_new_passphrase(o));
+  CUSTOS_CHECK(switch_to_passphrase(agent, top, keys, known, passphrase));
+  CUSTOS_CHECK(forget(in, known.name));
+  give_up_keys(agent, in, known, keys);
+  CUSTOS_CHECK(store_keys(top.name, {}));
+  root::say(top.name + " is no longer bound. The new passphrase was tested, and only it opens the "
+                       "dataset. After a boot, enter it in `zfs load-key`");
+  root::report_volume_keys(agent, in);
+  return runtime::exit_ok;
+}
+
+} // namespace custos::datasets
