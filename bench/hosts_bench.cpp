@@ -44,7 +44,7 @@ void know(host_table& table, std::size_t i) {
   tpm::clock_info clock;
   clock.clock = i + 1;
   clock.safe = true;
-  if (!table.see_clock(name, bytes(34, 1), clock, false, now))
+  if (!table.see_clock(name, bytes(34, 1), clock, {}, now))
     std::abort();
   static_cast<void>(table.is_new_evidence(name, bytes(32, 2)));
   host_verdict v;

@@ -27,6 +27,8 @@ constexpr auto names_of_causes = std::to_array<std::pair<cause, std::string_view
     {cause::crl_overdue, "crl-overdue"},
     {cause::certificate_dates, "certificate-dates"},
     {cause::servers_unreachable, "servers-unreachable"},
+    {cause::rolled_back, "rolled-back"},
+    {cause::cloned, "cloned"},
 });
 
 } // namespace

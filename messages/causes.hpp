@@ -28,6 +28,8 @@ enum class cause : std::uint16_t {
   crl_overdue,         ///< No CRL revokes the TPM, but a current one is missing.
   certificate_dates,   ///< Only the dates of a TPM's certificates disagree with the node's clock.
   servers_unreachable, ///< The network works, and no node of the host runs.
+  rolled_back,         ///< The TPM's state is older than one that was seen.
+  cloned,              ///< Likewise, and the machine with the newer state has attested since.
 
   // These concern only the process that has found them, and are never sent.
   not_an_integer,

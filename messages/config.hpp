@@ -533,6 +533,7 @@ struct host_boots {
   std::int64_t revision = 0;
   std::optional<waiting_boot> waiting = {};
   std::vector<rejected_boot> rejected = {}; ///< The oldest comes first.
+  std::uint32_t rollbacks = 0; ///< The number of returns to a snapshot that a person has approved.
 };
 
 /// Who a host is: bound when it is attested first, never changed silently. Replicated like all

@@ -12,6 +12,8 @@ inline constexpr std::uint32_t cluster_version_identities = 12;
 inline constexpr std::uint32_t cluster_version_boot_parts = 13;
 /// From this version on, boots can be rejected, and quarantines have a reason.
 inline constexpr std::uint32_t cluster_version_boot_facts = 14;
+/// From here on, a host's return to a snapshot can be approved.
+inline constexpr std::uint32_t cluster_version_rollbacks = 17;
 inline constexpr std::size_t tpm_keys_max = 8;
 inline constexpr std::size_t quarantined_keys_max = 256;
 inline constexpr std::size_t former_names_max = 16;

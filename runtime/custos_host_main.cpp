@@ -2,6 +2,7 @@
 
 #include "actors/host/tpm/logs.hpp"
 #include "adapters/bootloader/boot_menu.hpp"
+#include "adapters/bootloader/proxmox_esp.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/consumer/commands.hpp"
@@ -160,7 +161,8 @@ private:
   void add_announce() {
     for_announce_.predict = [this]() -> result<predicted_boot> {
       CUSTOS_TRY(const auto log, host::read_event_log(event_log_));
-      return bootloader::describe_next_boots(log, {boot_, esp_});
+      CUSTOS_TRY(const auto places, bootloader::with_proxmox_esp(log, {boot_, esp_}));
+      return bootloader::describe_next_boots(log, places);
     };
     auto* const c = add("announce",
                         "Announce what this host will measure at its next boot, so that it keeps "

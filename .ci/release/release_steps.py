@@ -67,6 +67,7 @@ def steps_of(tree: pathlib.Path) -> list[Step]:
         *part("software",
               machine("software", "--software", "docs/hosts/software.md"),
               machine("software-dracut", "--software --dracut", "docs/hosts/software.md")),
+        *part("zfs", machine("zfs", "--zfs", "docs/hosts/zfs.md", "docs/hosts/proxmox.md")),
         *part("root-disks",
               machine("root", "--root", root_disks),
               machine("approval", "--approval", root_disks),

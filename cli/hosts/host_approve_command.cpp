@@ -12,10 +12,12 @@
 #include "cli/hosts/host_pages.hpp"
 #include "cli/hosts/host_reject_command.hpp"
 #include "cli/hosts/host_table.hpp"
+#include "cli/hosts/rollback_approval.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_firmware.hpp"
 #include "cli/readable.hpp"
 #include "cli/warn.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/attestation/change_facts.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/earlier/change_sentence.hpp"
@@ -69,6 +71,10 @@ result<std::vector<coordinator::listed_host>> confirmed_hosts(session& s) {
 
 result<std::vector<host_state>> waiting_hosts(session& s, bool includes_rejected) {
   CUSTOS_TRY(const auto all, confirmed_hosts(s));
+  if (const auto count = std::ranges::count(all, checks::clock, &host_state::check); count != 0)
+    s.warn("this leaves out " + std::to_string(count) +
+           " of the hosts, which are refused for their TPM's clock. `custos host list` shows them. "
+           "If one has returned to a snapshot, approve it by name");
   std::vector<host_state> out;
   std::ranges::copy_if(all, std::back_inserter(out), [includes_rejected](const host_state& host) {
     return is_waiting(host) || (includes_rejected && host.is_rejected);
@@ -402,7 +408,28 @@ result<void> withdraw_boots(session& s, const std::string& host, bool yes) {
   return {};
 }
 
-result<void> approve_hosts(session& s, const approve_arguments& a) {
+/// Approves the named hosts that have returned to a snapshot, and removes them from `a`. A script
+/// that reads JSON gets one document, so it has to name such a host alone.
+result<void> approve_rollbacks(session& s, approve_arguments& a) {
+  const bool is_json = s.options().output == "json";
+  if (a.like || a.withdraw || !a.image.empty() || s.options().as_task ||
+      (is_json && a.hosts.size() != 1))
+    return {};
+  std::vector<std::string> others;
+  for (const auto& host : a.hosts) {
+    CUSTOS_TRY(const auto approved,
+               approve_if_rolled_back(s, host, {a.yes, a.trust_tpm, a.dry_run}));
+    if (!approved)
+      others.push_back(host);
+    else if (is_json)
+      s.show(*approved);
+  }
+  a.hosts = std::move(others);
+  return {};
+}
+
+result<void> approve_hosts(session& s, const approve_arguments& given) {
+  auto a = given;
   if (a.hosts.size() != 1 && (a.like || a.withdraw || !a.image.empty()))
     return field_error(errc::invalid_argument,
                        a.like       ? "--like"
@@ -411,6 +438,9 @@ result<void> approve_hosts(session& s, const approve_arguments& a) {
                        "expected with the id of one host");
   if (a.image.empty())
     CUSTOS_CHECK(s.fall_back_to_nodes());
+  CUSTOS_CHECK(approve_rollbacks(s, a));
+  if (a.hosts.empty() && !given.hosts.empty())
+    return {};
   if (const auto image = image_to_make(s, a); !image.empty())
     return approve_as_image(s, {a.hosts.front(), image, a.version, a.yes, a.like, a.dry_run});
   if (a.hosts.empty() && !a.all)

@@ -81,6 +81,8 @@ std::string remedy_of_check(const bj::object& refusal, const bj::object& access)
   const auto why = refusal_in(refusal);
   if (why.reason == cause::firmware_withdrawn)
     return "custos image firmware " + text::shell_operand(facts_of(why).image) + " --from " + host;
+  if (why.reason == cause::rolled_back)
+    return "custos host approve " + host;
   const bool is_denied = why.check == checks::gate_host && why.reason == cause::denied;
   switch (is_denied ? check_remedy::lift_denial : about_check(why.check).remedy) {
   case check_remedy::widen_rule:

@@ -21,6 +21,7 @@
 //      settings, signers and revocation lists of images
 //  15  the list of accepted keys
 //  16  the catalogue of software, and the claim `software`
+//  17  approved returns of a host to a snapshot
 
 #include "messages/configuration/config_codec.hpp"
 
@@ -30,7 +31,7 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 16;
+inline constexpr std::uint32_t cluster_version_newest = 17;
 /// From here on, the cluster's own keys can be replaced.
 inline constexpr std::uint32_t cluster_version_rekeys = 11;
 /// From here on, client certificates can be withdrawn.

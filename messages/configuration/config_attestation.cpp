@@ -216,6 +216,7 @@ void members(auto& v, like<host_boots> auto& x) {
   v.required("revision", x.revision, range{1, boots_revision_max});
   v("waiting", x.waiting, newer{part<>{}});
   v("rejected", x.rejected, newer{parts<>{rejected_boots_max}});
+  v("rollbacks", x.rollbacks, newer{range{0, UINT32_MAX}});
 }
 
 void members(auto& v, like<token_key> auto& x) {

@@ -17,13 +17,17 @@ inline std::int64_t log_order_of(const host_record& record) {
   return has_log ? static_cast<std::int64_t>(record.software->state->entries) : 0;
 }
 
-/// Returns two bytes of the attestation key's name, above the TPM's 32-bit count of boots, or 0 if
-/// the node has seen no quote.
+/// The bits of an order that change with each approved return to a snapshot.
+inline constexpr std::int64_t boot_order_rollback_bits = std::int64_t{0xF} << 48U;
+
+/// Returns those bits and two bytes of the attestation key's name, above the TPM's 32-bit count of
+/// boots, or 0 if the node has seen no quote.
 inline std::int64_t boot_order_of(const host_record& record) {
   const auto& name = record.ak_name;
   if (name.size() < 2)
     return 0;
-  return static_cast<std::int64_t>(std::uint64_t{name[name.size() - 2]} << 40U |
+  return static_cast<std::int64_t>(std::uint64_t{record.rollbacks % 16U} << 48U |
+                                   std::uint64_t{name[name.size() - 2]} << 40U |
                                    std::uint64_t{name.back()} << 32U | record.reset_count);
 }
 

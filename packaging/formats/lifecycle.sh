@@ -24,7 +24,17 @@ ask_systemd() {
 # change_policy PACKAGE OPTION MODULE: loads or removes the SELinux module without which the agent cannot start.
 change_policy() {
   [ "$1" = custos-host ] && [ -e /etc/selinux/config ] && command -v semodule >/dev/null || return 0
-  semodule "$2" "$3" || echo "custos: warning: 'semodule $2 $3' failed. Run it again when you have fixed the cause." >&2
+  # In a kickstart or an image build, the running kernel's policy is not the one that is being changed.
+  reload=--noreload
+  [ ! -d /run/systemd/system ] || reload=
+  semodule ${reload:+"$reload"} "$2" "$3" ||
+    echo "custos: warning: 'semodule $2 $3' failed. Run it again when you have fixed the cause." >&2
+}
+
+# Loads that module if SELinux's policy or its tools were installed after the agent.
+complete_policy() {
+  semodule --list-modules 2>/dev/null | grep -qw custos-unit ||
+    change_policy custos-host --install /usr/share/custos/selinux/custos-unit.cil
 }
 
 make_user() {
@@ -71,6 +81,10 @@ before_removal() {
   if [ "$1" = custos-host ] && [ -e /etc/custos/volumes/volumes.json ]; then
     echo "custos-host: warning: this machine has data volumes that are bound to Custos." \
       "Without this package, they open only with a passphrase or the recovery key." >&2
+  fi
+  if [ "$1" = custos-host ] && [ -e /etc/custos/volumes/datasets.json ]; then
+    echo "custos-host: warning: this machine has ZFS datasets that are bound to Custos." \
+      "Without this package, they open only with the recovery key." >&2
   fi
   if [ -e /etc/custos/root/initramfs.json ]; then
     bound="$1: warning: this machine has volumes that Custos opens at boot."

@@ -17,7 +17,8 @@ RELATIONS: dict[str, list[str]] = {
     "custos-server": [],
     "custos-kubernetes": [],
     "custos-transit": [],
-    "custos-host": [SYSUSERS, "Requires: libtss2-tcti-device.so.0()(64bit)"],
+    "custos-host": [SYSUSERS, "Requires: libtss2-tcti-device.so.0()(64bit)",
+                    "Requires: (policycoreutils if selinux-policy)"],
     "custos-host-initramfs": ["Requires: cryptsetup, device-mapper, dracut, dracut-network",
                               "Requires: iproute, systemd-udev"],
     "custos-host-libvirt": ["Requires: libvirt-daemon-driver-qemu, libvirt-daemon-driver-secret",
@@ -48,6 +49,8 @@ plugin=/etc/kernel/install.d/99-zz-custos-host.install
 [ ! -x $plugin ] || $plugin add
 exit 0
 """
+# A kickstart may install SELinux's policy after the agent, and an image build in another transaction.
+POLICY_TRIGGER = "%transfiletriggerin -P 2 -- /etc/selinux /usr/share/selinux"
 
 
 def build(package: Package, folder: pathlib.Path) -> pathlib.Path:
@@ -114,7 +117,8 @@ def _scriptlets(package: Package) -> list[str]:
         f"{_literal(package.greeting)}TEXT",
         "%preun", functions, f"[ $1 -ne 0 ] || before_removal {name}",
         "%postun", functions, f"[ $1 -ne 0 ] || after_removal {name}",
-        *([BOOT_LOADER_TRIGGER] if name == "custos-host" else [])]
+        *([POLICY_TRIGGER, functions, "cat >/dev/null", "complete_policy", BOOT_LOADER_TRIGGER]
+          if name == "custos-host" else [])]
 
 
 def _own_folders(files: list[File]) -> list[str]:

@@ -8,12 +8,15 @@
 #include "adapters/crypto/x509.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/os_log.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/tpm/host_tpm.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "messages/tpm_fingerprint.hpp"
+#include "runtime/host/hypervisor_advice.hpp"
+#include "runtime/host/machine_report.hpp"
 
 #include <boost/json.hpp>
 #include <iomanip>
@@ -26,7 +29,8 @@ namespace {
 class machine_inspection {
 public:
   explicit machine_inspection(const host_options& options) {
-    if (const auto read = inspect_tpm(options); !read)
+    const auto read = inspect_tpm(options);
+    if (!read)
       add_obstacle("TPM",
                    read.failure().message +
                        ". Run this as root, and turn on the TPM 2.0 (PTT, fTPM) in the firmware");
@@ -39,6 +43,10 @@ public:
                              has("/usr/lib/dracut/dracut-init.sh") || has("/usr/bin/dracut")
                          ? "the initramfs can open one that is on LUKS2"
                          : "install initramfs-tools or dracut to bind it; other keys need neither");
+    const missing_features missing{!has("/sys/firmware/efi"),
+                                   !read && !has("/sys/class/tpmrm/tpmrm0"), lacks_secure_boot()};
+    if (auto advice = hypervisor_advice(machine_model().value_or(""), missing); !advice.empty())
+      add("Hypervisor", std::move(advice));
   }
 
   [[nodiscard]] bool can_attest() const { return can_attest_; }
@@ -53,6 +61,15 @@ public:
 
 private:
   static constexpr auto bank = crypto::hash_alg::sha256;
+
+  /// Returns true if the firmware's variable is absent or off. It begins with four bytes of flags.
+  static bool lacks_secure_boot() {
+    const auto variable = files::read_file(
+        "/sys/firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c", 16,
+        "a variable");
+    return variable ? !as_text(*variable).ends_with('\x01')
+                    : variable.failure().code == errc::not_found;
+  }
 
   void add(const char* label, std::string finding) {
     lines_.emplace_back(label, std::move(finding));

@@ -69,6 +69,7 @@ class Machine:
         self.tpm = pathlib.Path(tpm)
         self.ssh_port = free_ports(1)
         self.qemu = self.swtpm = None
+        self.ovmf = OVMF  # The folder with the firmware's code.
         # More options for qemu at the next start, and the netdev that the network card is plugged into.
         self.options, self.plugged_into = [], "n"
         self.network = "user,id=n,restrict=on" + "".join(
@@ -135,7 +136,7 @@ class Machine:
             # Secure Boot is worth nothing if the system can write the firmware's variables.
             "-global", "driver=cfi.pflash01,property=secure,value=on",
             "-global", "ICH9-LPC.disable_s3=1",
-            "-drive", f"{flash},unit=0,readonly=on,file={OVMF}/OVMF_CODE_4M.secboot.fd",
+            "-drive", f"{flash},unit=0,readonly=on,file={self.ovmf}/OVMF_CODE_4M.secboot.fd",
             "-drive", f"{flash},unit=1,file={at}/vars.fd",
             "-drive", f"if=none,id=disk,format=raw,file={at}/disk.img,cache=unsafe",
             "-device", "virtio-blk-pci,drive=disk,bootindex=1",

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Boots a machine and keeps what it measured, as data for other tests.
 
-    record.py --disk grub|uki [--before SCRIPT] [--no-secure-boot] FOLDER
+    record.py --disk grub|uki [--before SCRIPT] [--no-secure-boot] [--ovmf FOLDER] [--generation-id UUID] FOLDER
 
 `--before`: run as root in a first boot; the next one is recorded. FOLDER gets the boot log
 (boot.bin) and those of IMA (ima.bin) and systemd (tpm2-measure.log) as far as there are any, the PCRs
@@ -29,13 +29,18 @@ cat /proc/cmdline >cmdline
 """
 
 
-def record(kind, before, firmware, target):
+def record(given):
+    kind, before, target = given.disk, given.before, given.folder
+    firmware = OVMF / "OVMF_VARS_4M.fd" if given.no_secure_boot else None
     folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-record-"))
     tpm = folder / "tpm"
     tpm.mkdir()
     subprocess.run(["swtpm_setup", "--tpm2", "--tpmstate", tpm, "--pcr-banks", BANKS], check=True,
                    capture_output=True)
     machine = Machine(folder / "machine", disk(kind, print), tpm, firmware=firmware)
+    machine.ovmf = given.ovmf
+    if given.generation_id:
+        machine.options += ["-device", f"vmgenid,guid={given.generation_id}"]
     try:
         machine.on()
         if before:
@@ -59,10 +64,10 @@ def main():
     parser.add_argument("--disk", choices=("grub", "uki"), default="grub")
     parser.add_argument("--before")
     parser.add_argument("--no-secure-boot", action="store_true")
+    parser.add_argument("--ovmf", type=pathlib.Path, default=OVMF, help="folder of another release of OVMF")
+    parser.add_argument("--generation-id", help="the machine's VM generation ID")
     parser.add_argument("folder", type=pathlib.Path)
-    given = parser.parse_args()
-    record(given.disk, given.before, OVMF / "OVMF_VARS_4M.fd" if given.no_secure_boot else None,
-           given.folder)
+    record(parser.parse_args())
 
 
 if __name__ == "__main__":

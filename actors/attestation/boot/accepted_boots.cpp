@@ -116,6 +116,11 @@ std::span<const accepted_boot> boots_of(const config_snapshot& config, std::stri
   return found.shared()->boots;
 }
 
+std::uint32_t approved_rollbacks(const config_snapshot& config, std::string_view host) {
+  const auto found = config.boots.find(host);
+  return found == config.boots.end() ? 0 : found->second.rollbacks;
+}
+
 std::string id_of(const accepted_boot& boot) {
   octet_writer all(boot.image.size() + 2 + boot.pcrs.size() * 72);
   all.part(as_bytes(boot.image), 4);
@@ -286,6 +291,8 @@ std::string document_of(const host_boots& all) {
     if (!next->facts.empty())
       out["waiting"].get_object()["facts"] = next->facts;
   }
+  if (all.rollbacks != 0)
+    out["rollbacks"] = all.rollbacks;
   if (!all.rejected.empty()) {
     auto& list = out["rejected"].emplace_array();
     for (const auto& one : all.rejected)

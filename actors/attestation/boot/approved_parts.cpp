@@ -2,6 +2,7 @@
 
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/secure_boot_parts.hpp"
+#include "actors/attestation/boot/shared_settings.hpp"
 #include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
@@ -87,9 +88,12 @@ void follow_secure_boot(accepted_boot& approval, const base_image& image, const 
 std::vector<accepted_boot> with_current_settings(std::span<const accepted_boot> approvals,
                                                  const base_image& image, const banked_boot& boot) {
   std::vector<accepted_boot> out(approvals.begin(), approvals.end());
+  const auto earlier = boot.replays(settings_pcr)
+                           ? earlier_settings_digest(image, boot.log, boot.quoted.alg, settings_pcr)
+                           : std::nullopt;
   for (const auto& current : firmware_of(image, boot, 1U << settings_pcr).settings)
     for (auto& approval : out)
-      if (approval.settings == current.value)
+      if (approval.settings == current.value || approval.settings == earlier)
         std::ranges::replace_if(
             approval.pcrs, [](const accepted_pcr& one) { return one.pcr == settings_pcr; },
             boot.value_to_accept(settings_pcr));

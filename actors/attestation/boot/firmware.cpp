@@ -1,6 +1,7 @@
 #include "actors/attestation/boot/firmware.hpp"
 
 #include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/boot/machine_identity.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/secure_boot_parts.hpp"
@@ -36,19 +37,33 @@ std::optional<accepted_pcr> setting_of(const base_image& image, const banked_boo
 
 bool accepts_setting(const base_image& image, const banked_boot& boot, std::uint32_t pcr) {
   const auto found = setting_of(image, boot, pcr);
+  const auto earlier = boot.replays(pcr)
+                           ? earlier_settings_digest(image, boot.log, boot.quoted.alg, pcr)
+                           : std::nullopt;
+  const auto is_this_boots = [&](const bytes& value) {
+    return value == found->value || value == earlier || boot.has_value(pcr, value);
+  };
   const auto lists_it = [&](const firmware_entry& entry) {
     const auto is_it = [&](const accepted_pcr& one) {
-      return one.pcr == pcr && (one == found || boot.has_value(one));
+      return one.pcr == pcr && is_this_boots(one.value);
     };
     return std::ranges::any_of(entry.settings, is_it);
   };
   const auto is_its_part = [&](const image_part& part) {
-    return pcr_of(part.kind) == pcr && !part.has_lapsed &&
-           (part.digest == found->value || boot.has_value(pcr, part.digest));
+    return pcr_of(part.kind) == pcr && !part.has_lapsed && is_this_boots(part.digest);
   };
   return found && (std::ranges::any_of(image.own_firmware, lists_it) ||
                    std::ranges::any_of(image.firmware, lists_it) ||
                    std::ranges::any_of(image.parts, is_its_part));
+}
+
+/// Returns true if PCR 6 has a machine's UUID, and is otherwise that of a golden host.
+bool differs_only_in_uuid(const base_image& image, const banked_boot& boot) {
+  const auto shared = value_without_machine_uuid(boot.log, boot.quoted.alg,
+                                                 boot.quoted.values.at(machine_uuid_pcr));
+  return shared && std::ranges::any_of(image.own_firmware, [&shared](const firmware_entry& entry) {
+           return std::ranges::count(entry.pcrs, accepted_pcr{machine_uuid_pcr, *shared}) != 0;
+         });
 }
 
 std::string claimed_version(const eventlog::parsed_log& log) {
@@ -78,6 +93,13 @@ accepted_pcr banked_boot::value_to_accept(std::uint32_t pcr) const {
   return {pcr, to_bytes(is_separated ? before_os->value(pcr) : value)};
 }
 
+accepted_pcr banked_boot::value_to_list(std::uint32_t pcr) const {
+  if (pcr == machine_uuid_pcr && has(quoted.mask, pcr))
+    if (auto shared = value_without_machine_uuid(log, quoted.alg, quoted.values.at(pcr)))
+      return {pcr, *std::move(shared)};
+  return value_to_accept(pcr);
+}
+
 bool banked_boot::verifies_signatures() const {
   return replays(secure_boot_pcr) && digests_show_verification(log, quoted.alg);
 }
@@ -95,7 +117,9 @@ std::optional<banked_boot> in_bank_of(const base_image& image, const boot_eviden
 std::uint32_t differing_pcrs(const firmware_entry& entry, const banked_boot& boot) {
   std::uint32_t out = 0;
   for (const auto& one : entry.pcrs)
-    out |= boot.has_value(one) ? 0 : 1U << one.pcr;
+    if (!boot.has_value(one) && (one.pcr != machine_uuid_pcr || !has(boot.quoted.mask, one.pcr) ||
+                                 boot.value_to_list(one.pcr) != one))
+      out |= 1U << one.pcr;
   return out;
 }
 
@@ -108,6 +132,8 @@ std::uint32_t pcrs_accepted_by_firmware(const base_image& image, const banked_bo
   for (const auto& entry : image.firmware)
     if ((differing_pcrs(entry, boot) & open) == 0)
       out |= pcrs_of(entry.pcrs);
+  if (has(open, machine_uuid_pcr) && differs_only_in_uuid(image, boot))
+    out |= 1U << machine_uuid_pcr;
   for (const auto pcr : {settings_pcr, boot_manager_pcr})
     if (has(open, pcr) && accepts_setting(image, boot, pcr))
       out |= 1U << pcr;
@@ -144,7 +170,7 @@ firmware_entry firmware_of(const base_image& image, const banked_boot& boot,
   firmware_entry out;
   octet_writer values;
   for (const auto pcr : pcrs_in(judged_pcrs(image) & firmware_code_pcrs))
-    values.number(pcr, 1).octets(out.pcrs.emplace_back(boot.value_to_accept(pcr)).value);
+    values.number(pcr, 1).octets(out.pcrs.emplace_back(boot.value_to_list(pcr)).value);
   out.id = crypto::hex(crypto::sha256(values.view())).substr(0, firmware_id_digits);
   out.label = claimed_version(boot.log);
   for (const auto pcr : pcrs_in(settings))

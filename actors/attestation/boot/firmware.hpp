@@ -23,6 +23,8 @@ struct banked_boot {
   }
   /// Returns the PCR's value before the operating system took over, if nothing else followed.
   [[nodiscard]] accepted_pcr value_to_accept(std::uint32_t pcr) const;
+  /// Does the same for a list of firmware, whose values leave out a virtual machine's UUID.
+  [[nodiscard]] accepted_pcr value_to_list(std::uint32_t pcr) const;
   /// Returns whether the verified log shows that Secure Boot checks all signatures.
   [[nodiscard]] bool verifies_signatures() const;
 };

@@ -2,6 +2,7 @@
 
 #include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/image_index_keys.hpp"
+#include "actors/attestation/boot/machine_identity.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/separators.hpp"
 #include "adapters/eventlog/event_types.hpp"
@@ -119,7 +120,8 @@ void image_index::put(shelf& on, filed_ptr image) {
 
 void image_index::put_in_group(shelf& on, const filed_image& image, bool by_kernel) {
   const auto by_firmware = !image.image->firmware.empty() ? firmware_pcrs & ~loader_pcrs
-                           : has_parts(*image.image) ? 1U << settings_pcr | 1U << boot_manager_pcr
+                           : has_parts(*image.image) ? 1U << settings_pcr | 1U << boot_manager_pcr |
+                                                           1U << machine_uuid_pcr
                                                      : 0;
   const bool has_other_states = image.image->allowed_updates ||
                                 std::ranges::any_of(image.image->parts, [](const image_part& one) {

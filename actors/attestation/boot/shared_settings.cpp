@@ -1,5 +1,6 @@
 #include "actors/attestation/boot/shared_settings.hpp"
 
+#include "actors/attestation/boot/machine_identity.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/uefi_structures.hpp"
 #include "adapters/octets/octets.hpp"
@@ -12,7 +13,15 @@
 namespace custos::attestation {
 namespace {
 
-enum class setting : std::uint8_t { shared = 1, boot_options, partitions, smbios, system, board };
+enum class setting : std::uint8_t {
+  shared = 1,
+  boot_options,
+  partitions,
+  smbios,
+  system,
+  board,
+  generation
+};
 
 /// Returns whether a program could read the data as arguments. Firmware also keeps serial numbers
 /// there.
@@ -94,8 +103,10 @@ bool checks_arguments_elsewhere(const base_image& image) {
 
 class settings_hasher {
 public:
-  settings_hasher(const eventlog::parsed_log& log, crypto::hash_alg bank, bool omits_boot_options)
-      : log_(log), bank_(bank), omits_boot_options_(omits_boot_options) {}
+  settings_hasher(const eventlog::parsed_log& log, crypto::hash_alg bank, bool omits_boot_options,
+                  const eventlog::event* generation_id)
+      : log_(log), bank_(bank), omits_boot_options_(omits_boot_options),
+        generation_id_(generation_id) {}
 
   /// Adds an event. `later` has the events that follow it in the log.
   void add(const eventlog::event& e, std::span<const eventlog::event> later) {
@@ -115,6 +126,8 @@ public:
 
 private:
   setting kind_of(const eventlog::event& e, std::span<const eventlog::event> later) {
+    if (&e == generation_id_)
+      return setting::generation;
     const auto measured = eventlog::measured_data(log_, e, bank_);
     const auto data = measured ? *measured : byte_view();
     if (e.pcr == boot_manager_pcr)
@@ -150,22 +163,38 @@ private:
   const eventlog::parsed_log& log_;
   crypto::hash_alg bank_;
   bool omits_boot_options_;
+  const eventlog::event* generation_id_;
   setting last_ = setting::shared;
   std::set<setting> seen_;
   std::set<std::string_view> arguments_;
   octet_writer input_;
 };
 
-} // namespace
-
-bytes shared_settings_digest(const base_image& image, const eventlog::parsed_log& log,
-                             crypto::hash_alg bank, std::uint32_t pcr) {
-  settings_hasher hasher(log, bank, checks_arguments_elsewhere(image));
+bytes digest_of_settings(const base_image& image, const eventlog::parsed_log& log,
+                         crypto::hash_alg bank, std::uint32_t pcr,
+                         const eventlog::event* generation_id) {
+  settings_hasher hasher(log, bank, checks_arguments_elsewhere(image), generation_id);
   const std::span events(log.events);
   for (std::size_t i = 0; i < events.size(); ++i)
     if (eventlog::is_judged(events[i], pcr))
       hasher.add(events[i], events.subspan(i + 1));
   return std::move(hasher).finish();
+}
+
+} // namespace
+
+bytes shared_settings_digest(const base_image& image, const eventlog::parsed_log& log,
+                             crypto::hash_alg bank, std::uint32_t pcr) {
+  return digest_of_settings(image, log, bank, pcr,
+                            pcr == settings_pcr ? generation_id_event(log, bank) : nullptr);
+}
+
+std::optional<bytes> earlier_settings_digest(const base_image& image,
+                                             const eventlog::parsed_log& log, crypto::hash_alg bank,
+                                             std::uint32_t pcr) {
+  if (pcr != settings_pcr || generation_id_event(log, bank) == nullptr)
+    return std::nullopt;
+  return digest_of_settings(image, log, bank, pcr, nullptr);
 }
 
 } // namespace custos::attestation

@@ -1,6 +1,6 @@
 #pragma once
 // Separates what equal machines share in PCRs 1 and 5 from what each has of its own: boot options,
-// SMBIOS and the partition table (docs/reference/appraisal.md). Pure.
+// SMBIOS, a VM generation ID and the partition table (docs/reference/appraisal.md). Pure.
 
 #include "adapters/eventlog/eventlog.hpp"
 #include "messages/config.hpp"
@@ -12,5 +12,11 @@ namespace custos::attestation {
 /// elsewhere. The caller must check that the log leads to the quoted value.
 bytes shared_settings_digest(const base_image& image, const eventlog::parsed_log& log,
                              crypto::hash_alg bank, std::uint32_t pcr);
+
+/// Returns the digest that earlier releases have stored for these settings, if it differs. It
+/// includes the VM generation ID.
+std::optional<bytes> earlier_settings_digest(const base_image& image,
+                                             const eventlog::parsed_log& log, crypto::hash_alg bank,
+                                             std::uint32_t pcr);
 
 } // namespace custos::attestation

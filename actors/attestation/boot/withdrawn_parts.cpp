@@ -45,7 +45,8 @@ public:
     switch (part.kind) {
     case part_kind::settings:
     case part_kind::disk_settings:
-      return boot_.has_value(pcr, part.digest) || part.digest == shared_digest(pcr);
+      return boot_.has_value(pcr, part.digest) || part.digest == shared_digest(pcr) ||
+             part.digest == earlier_settings_digest(image_, boot_.log, boot_.quoted.alg, pcr);
     case part_kind::secure_boot_state:
       return boot_.has_value(pcr, part.digest);
     case part_kind::signers:

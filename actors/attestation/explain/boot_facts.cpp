@@ -226,7 +226,7 @@ void limit_items(boot_fact& fact) {
 void identify_firmware(boot_fact& fact, const banked_boot& boot, const base_image* image) {
   octet_writer values;
   for (const auto pcr : pcrs_in(boot.quoted.mask & firmware_code_pcrs))
-    values.number(pcr, 1).octets(boot.value_to_accept(pcr).value);
+    values.number(pcr, 1).octets(boot.value_to_list(pcr).value);
   fact.digest = short_digest(values.view());
   const bool is_listed = image != nullptr && (judged_pcrs(*image) & firmware_code_pcrs) != 0;
   fact.items = {{0, short_digest(boot.value_to_accept(0).value),

@@ -1,6 +1,7 @@
 #include "actors/attestation/explain/change_digest.hpp"
 
 #include "actors/attestation/boot/firmware.hpp"
+#include "actors/attestation/boot/machine_identity.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/shared_settings.hpp"
@@ -50,6 +51,10 @@ public:
       add_commands();
     else if (has_events && p.pcr == files_pcr && kernel_is_in_programs_pcr())
       add_files();
+    else if (has_events && has_parts(image_) && p.pcr == machine_uuid_pcr)
+      add(change_entry::value,
+          value_without_machine_uuid(boot_.log, quoted_.alg, quoted_.values.at(p.pcr))
+              .value_or(p.value));
     else
       add(change_entry::value, p.value);
   }

@@ -77,6 +77,7 @@ result<host_record> read_record(std::string_view host, std::string_view document
   r.clock = static_cast<std::uint64_t>(clock);
   CUSTOS_TRY(r.reset_count, or_default(small(o, "reset_count")));
   CUSTOS_TRY(r.restart_count, or_default(small(o, "restart_count")));
+  CUSTOS_TRY(r.rollbacks, or_default(small(o, "rollbacks")));
   CUSTOS_TRY(r.first_seen_in_boot, number(o, "first_seen_in_boot"));
   CUSTOS_TRY(r.last_attested, number(o, "last_attested"));
   CUSTOS_TRY(r.failed_since, number(o, "failed_since"));
@@ -140,6 +141,8 @@ std::string encode_record(const host_record& r) {
     out["boot_accepted_since"] = r.boot_accepted_since;
   if (r.boots_left != 0)
     out["boots_left"] = r.boots_left;
+  if (r.rollbacks != 0)
+    out["rollbacks"] = r.rollbacks;
   if (r.has_missed_boot)
     out["has_missed_boot"] = true;
   if (r.software) {

@@ -12,33 +12,6 @@ namespace custos::attestation {
 
 namespace {
 
-error clock_error(std::string message) {
-  return check_error("clock", "/quote", std::move(message));
-}
-
-/// How far a count went on, modulo 2^32.
-std::int32_t grown(std::uint32_t from, std::uint32_t to) {
-  return static_cast<std::int32_t>(to - from);
-}
-
-/// What a clock says that comes after another one of the same AK.
-result<void> compare(const host_record& before, const tpm::clock_info& now) {
-  const auto resets = grown(before.reset_count, now.reset_count);
-  if (resets < 0)
-    return clock_error("the quote is of an earlier boot than one that was seen already");
-  if (resets > 0)
-    return {}; // a reboot: restarts begin anew, and the clock may have lost what was not saved
-  const auto restarts = grown(before.restart_count, now.restart_count);
-  if (restarts < 0)
-    return clock_error("the quote is from before a restart of the TPM that was seen already");
-  if (now.clock <= before.clock) {
-    auto e = clock_error("the TPM clock has not advanced since the last quote");
-    e.retryable = true; // two quotes may have overtaken each other
-    return e;
-  }
-  return {};
-}
-
 void shorten(host_verdict& v) {
   if (v.message.size() > verdict_message_bytes_max)
     v.message.resize(verdict_message_bytes_max);
@@ -118,7 +91,8 @@ std::optional<host_standing> host_table::standing(std::string_view host) const {
     return std::nullopt;
   const auto& r = found->second.record;
   return host_standing{r.ak_name,      r.reset_count,   r.first_seen_in_boot,
-                       r.failed_since, r.restart_count, found->second.left_initramfs};
+                       r.failed_since, r.restart_count, found->second.left_initramfs,
+                       r.rollbacks};
 }
 
 std::optional<host_table::verdict_subject>
@@ -175,10 +149,11 @@ host_table::entry* host_table::make(stripe& s, const host_id& host) {
 }
 
 result<std::uint64_t> host_table::see_clock(const host_id& host, byte_view ak_name,
-                                            const tpm::clock_info& clock, bool require_safe,
+                                            const tpm::clock_info& clock, const clock_rules& rules,
                                             std::int64_t now) {
-  if (require_safe && !clock.safe)
-    return clock_error("the TPM's clock is not safe: it was not shut down in order, and says so "
+  if (rules.require_safe && !clock.safe)
+    return check_error("clock", "/quote",
+                       "the TPM's clock is not safe: it was not shut down in order, and says so "
                        "until it has run for up to 70 minutes");
   auto& s = of(host);
   const std::lock_guard guard(s.mutex);
@@ -190,14 +165,24 @@ result<std::uint64_t> host_table::see_clock(const host_id& host, byte_view ak_na
   }
   auto& r = e->record;
   const bool same_key = std::ranges::equal(r.ak_name, ak_name);
-  if (same_key)
-    CUSTOS_CHECK(compare(r, clock));
-  else
+  const auto follows = same_key ? check_clock_follows(r, clock, rules, e->older) : result<void>();
+  if (!follows && rules.rollbacks <= r.rollbacks) {
+    if (!follows.failure().retryable && e->older == older_state::none)
+      e->older = older_state::refused;
+    return follows.failure();
+  }
+  if (!same_key)
     r.ak_name = to_bytes(ak_name);
-  const bool rebooted = !same_key || r.reset_count != clock.reset_count;
+  r.rollbacks = rules.rollbacks;
+  const bool starts_over = !same_key || !follows;
+  const bool rebooted = starts_over || r.reset_count != clock.reset_count;
+  if (rebooted)
+    e->older = older_state::none;
+  else if (e->older == older_state::refused)
+    e->older = older_state::refused_while_newer_runs;
   if (rebooted)
     r.first_seen_in_boot = now;
-  r.has_missed_boot |= !same_key || grown(r.reset_count, clock.reset_count) > 1;
+  r.has_missed_boot |= starts_over || count_growth(r.reset_count, clock.reset_count) > 1;
   // A sleep may have cost the TPM its PCRs (CVE-2018-6622): IMA is judged from its start again.
   if (rebooted || r.restart_count != clock.restart_count) {
     e->ima.reset();

@@ -3,6 +3,7 @@
 // Striped locks, held for a look-up or a copy of one record: two cores meet only when they work on
 // hosts of the same stripe. Thread-safe. No clock: time is passed in.
 
+#include "actors/attestation/hosts/tpm_clock.hpp"
 #include "actors/attestation/ima/ima_check.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "messages/host_verdict.hpp"
@@ -41,6 +42,7 @@ struct host_standing {
   std::int64_t failed_since = 0;       ///< unix seconds; 0: the host is in good standing
   std::uint32_t restart_count = 0;     ///< within that boot
   bool left_initramfs = false;         ///< the system of that boot has attested
+  std::uint32_t rollbacks = 0;         ///< As in host_record.
 };
 
 /// Returns false until the host's first attestation has been accepted or refused.
@@ -77,7 +79,7 @@ public:
   /// more hosts are remembered. What is found wrong does not move what is remembered back. Gives
   /// the quote's number, from 1: of two quotes of a host the newer one has the higher number.
   result<std::uint64_t> see_clock(const host_id& host, byte_view ak_name,
-                                  const tpm::clock_info& clock, bool require_safe,
+                                  const tpm::clock_info& clock, const clock_rules& rules,
                                   std::int64_t now);
   /// Puts a verdict on record. One that is not authentic says nothing of the host's standing.
   /// `quote`: the number of what was judged; 0: it has none, since its clock was not good or nobody
@@ -122,8 +124,9 @@ private:
     host_record record;
     std::unique_ptr<ima_state> ima; ///< only with hosts whose image demands an IMA log
     std::shared_ptr<const tpm_finding> finding;
-    std::uint64_t settled = 0;                  ///< number of the newest quote that had a verdict
-    bool left_initramfs = false;                ///< in the boot of the newest quote
+    std::uint64_t settled = 0;   ///< number of the newest quote that had a verdict
+    bool left_initramfs = false; ///< in the boot of the newest quote
+    older_state older = older_state::none;
     std::int64_t announcements_paid_at = 0;     ///< The time at which that budget is full again.
     std::unique_ptr<numbered_boots> left_boots; ///< As take_left_boots() returns them.
   };

@@ -9,6 +9,7 @@
 #include "adapters/tpm/make_credential.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
+#include "messages/clock.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/first_difference.hpp"
 #include "messages/host_identity.hpp"
@@ -342,8 +343,10 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
     CUSTOS_CHECK(check_digest(e, quote, known->identity));                // 10
   }
   reached.authentic = true; // The PCR values are the TPM's from here on.
-  auto clock = shared_.hosts->see_clock(e.host, ak.name, quote.clock, settings.require_safe_clock,
-                                        now); // 11
+  const clock_rules rules{settings.require_safe_clock,
+                          (settings.challenge_life_s + std::uint64_t{clock_skew_s_max}) * 1000,
+                          approved_rollbacks(*config, e.host)};
+  auto clock = shared_.hosts->see_clock(e.host, ak.name, quote.clock, rules, now); // 11
   if (!clock && (is_renewal || std::ranges::find(settings.audit_only, clock.failure().check) ==
                                    settings.audit_only.end()))
     return clock.failure();

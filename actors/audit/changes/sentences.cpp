@@ -58,6 +58,8 @@ constexpr action_phrase action_phrases[] = {
     {"host.approve", "approved", "approve", "{}"},
     {"Hosts.reject", "rejected", "reject", "a boot of {}"},
     {"host.reject", "rejected", "reject", "a boot of {}"},
+    {"Hosts.approveRollback", "approved", "approve", "the return of {} to a snapshot"},
+    {"host.approve_rollback", "approved", "approve", "the return of {} to a snapshot"},
     {"Hosts.withdraw", "withdrew", "withdraw", "an approval of {}"},
     {"host.withdraw", "withdrew", "withdraw", "an approval of {}"},
     {"Hosts.forget", "forgot", "forget", "the TPM of {}"},

@@ -217,6 +217,19 @@ async<examined_approval> examine_approval(const cluster_nodes& nodes, std::strin
   co_return out;
 }
 
+async<member> node_with_last_verdict(const cluster_nodes& nodes, std::string host) {
+  http::call get("GET", "/attestation/v1/hosts/" + host);
+  const auto answers = co_await nodes.ask_all(std::move(get));
+  newest_hosts all;
+  for (const auto& one : answers)
+    if (const auto answer = answered_object(one))
+      all.add(one.target, *answer, judged_at(*answer));
+  if (all.all().empty())
+    co_return nobody_knows(answers);
+  co_return member_named(nodes.all(),
+                         protocol::decode<host_entry>(all.all().begin()->second.second).node);
+}
+
 bool surely_keeps_image(const approval_question& question) {
   return !question.image.empty() && !question.moves_host() &&
          (question.next_boot || !question.is_last_image_uncertain());

@@ -20,6 +20,9 @@ struct examined_approval {
 async<examined_approval> examine_approval(const cluster_nodes& nodes, std::string host,
                                           std::string query = {});
 
+/// Returns the node with the newest verdict on the host. Fails if no node that answers knows it.
+async<member> node_with_last_verdict(const cluster_nodes& nodes, std::string host);
+
 /// What an operator may do with a question.
 struct operator_scope {
   std::string obstacle = {}; ///< Why only an administrator may approve, if that is so.

@@ -205,6 +205,19 @@ async<reply> reject_waiting_boot(call& c, bj::object body) {
   co_return answer;
 }
 
+async<reply> approve_rollback(const rooms& in, call& c, const bj::object& body) {
+  const std::vector<std::string> bodies(1, bj::serialize(body));
+  CUSTOS_CO_TRY(const auto node, co_await node_with_last_verdict(c.nodes, c.at("host")));
+  auto approved = co_await decide_at_node(c, node, "/approve-rollback", bodies);
+  // Before a restart it was approved, and may have attested since.
+  if (!approved && !(c.runs_again() && approved.failure().code == errc::not_found))
+    co_return approved.failure();
+  auto answer = approved ? *std::move(approved) : bj::object();
+  answer[name_of<&approval::host>] = c.at("host");
+  co_await attest_now(in, c, answer);
+  co_return answer;
+}
+
 /// As nodes name boots, so that it can be a part of a path.
 result<void> check_boot_id(const call& c) {
   const auto id = c.at("boot");
@@ -256,6 +269,13 @@ void add_approval_operations(operations& to, const rooms& in, const std::string&
        R"(Rejects the host's waiting boot; {"reason": TEXT, "boot": ID}: only if it still waits with that)",
        200, false},
       decision_body_of, reject_waiting_boot);
+  to.change({"POST", host + "/approve-rollback", "custos:Hosts.approveRollback",
+             privilege::manage_trusted_hosts,
+             "Accepts that a host has returned to a snapshot, and lets it attest; "
+             R"({"overrule": true}: even if a second machine has attested with its TPM)",
+             200, false},
+            decision_body_of,
+            [&in](call& c, const bj::object& body) { return approve_rollback(in, c, body); });
   to.change(
       {"DELETE", host + "/boots/{boot}", "custos:Hosts.withdraw", decides,
        "Withdraws a boot that is accepted of a host alone; tokens for it end at once"},

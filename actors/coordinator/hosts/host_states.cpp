@@ -111,9 +111,10 @@ private:
       reported.ak_name = *std::move(key);
     reported.reset_count = static_cast<std::uint32_t>(status_.boot->reset_count);
     const auto order = protocol::boot_order_of(reported);
-    if (order >> 32U != *record_.boot_order >> 32U)
+    const auto judged = *record_.boot_order & ~protocol::boot_order_rollback_bits;
+    if (order >> 32U != judged >> 32U)
       return std::nullopt;
-    return order - *record_.boot_order;
+    return order - judged;
   }
 
   void explain_quarantine(host_state& out) const {

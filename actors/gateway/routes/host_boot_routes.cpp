@@ -2,12 +2,14 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/next_boot.hpp"
+#include "actors/attestation/hosts/host_table.hpp"
 #include "actors/audit/changes/logged_change.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/waiting_approval.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/causes.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/host_documents.hpp"
@@ -295,6 +297,58 @@ async<http::response> reject_boot(const node_ports& ports, const routed_request&
   co_return json_answer(protocol::encode(*done));
 }
 
+/// Fails unless this node has refused the host for an older state of its TPM. A clone passes only
+/// with `overrule`.
+result<void> check_rollback_waits(const host_boots& all, const std::optional<host_record>& record,
+                                  bool overrule) {
+  const auto why =
+      record ? received_refusal(record->last.check, record->last.message, record->last.cause)
+             : error();
+  if (why.reason != cause::rolled_back && why.reason != cause::cloned)
+    return make_error(errc::not_found, all.host + " is not refused for a return to a snapshot. See "
+                                                  "`custos host list`");
+  if (why.reason == cause::cloned && !overrule)
+    return field_error(errc::revision_conflict, "/overrule", why.message);
+  return {};
+}
+
+async<config_applied> store_rollback(const node_ports& ports, const routed_request& r,
+                                     bool overrule) {
+  const auto& host = r.path.at("host");
+  const auto config = ports.config->load();
+  if (config->version.number < cluster_version_rollbacks)
+    co_return make_error(errc::unsupported,
+                         "a return to a snapshot can be approved only after all "
+                         "servers are upgraded. Until then, run `custos host forget` "
+                         "and `custos host admit`");
+  const auto record = ports.hosts->find(host);
+  const boots_change count = [&](host_boots all) -> result<host_boots> {
+    CUSTOS_CHECK(check_rollback_waits(all, record, overrule));
+    if (all.ek_spki_sha256.empty())
+      all.ek_spki_sha256 = bound_key_of(*config, host);
+    all.rollbacks = std::max(all.rollbacks, record->rollbacks) + 1;
+    all.waiting.reset(); // The snapshot does not have the files that were announced.
+    ++all.revision;
+    return all;
+  };
+  co_return co_await change_boots(ports, r, count);
+}
+
+async<http::response> approve_rollback(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto seen, seen_difference_of(r.request.body));
+  CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
+  r.records_itself();
+  const auto& host = r.path.at("host");
+  const auto stored = co_await store_rollback(ports, r, seen.overrule == true);
+  auto record = record_of(r, "host.approve_rollback", host).ended(stored);
+  record.detail = with_behalf(std::move(record.detail), whom);
+  ports.audit(std::move(record));
+  if (!stored)
+    co_return stored.failure();
+  co_return json_answer(
+      protocol::encode(protocol::approval{host, "", "its return to a snapshot", ""}));
+}
+
 async<http::response> withdraw_boot(const node_ports& ports, const routed_request& r) {
   CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
   r.records_itself();
@@ -327,6 +381,9 @@ void node_api::add_host_boot_routes() {
             show_approval);
   add_async("POST", host + "/reject", access::administrator,
             R"(Rejects the host's waiting boot; {"reason": TEXT, "boot": ID})", reject_boot);
+  add_async("POST", host + "/approve-rollback", access::administrator,
+            R"(Accepts an older state of the host's TPM once; {"overrule": true}: even of a clone)",
+            approve_rollback);
   add_async("DELETE", host + "/boots/{id}", access::administrator,
             "Withdraws a boot that is accepted of the host alone; tokens for it end at once",
             withdraw_boot);

@@ -1,5 +1,6 @@
 #include "actors/keyprovider/gate/gate.hpp"
 
+#include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/kept_days.hpp"
 #include "actors/keyprovider/gate/ownership.hpp"
@@ -98,9 +99,14 @@ result<void> check_image(const token_facts& facts, const config_snapshot& config
 }
 
 /// Step 3, part 3: a token is about one boot, and about what was true when it was made.
-result<void> check_boot(const token_facts& facts, const std::optional<host_observation>& seen) {
+result<void> check_boot(const token_facts& facts, const std::optional<host_observation>& seen,
+                        const config_snapshot& config) {
   constexpr std::string_view check = "gate-boot";
   if (!seen)
+    return {};
+  // After an approved return to a snapshot, the counts that this node has seen no longer apply.
+  if (facts.issued > seen->failed_since && facts.issued > seen->first_seen_in_boot &&
+      seen->rollbacks < attestation::approved_rollbacks(config, facts.host))
     return {};
   // Another node may have seen more of the host than this one: only a token that is older than what
   // was seen here is refused. The counts go on modulo 2^32 (TPM 2.0 Part 1, 36.7).
@@ -201,7 +207,7 @@ result<void> check_standing(const token_facts& facts, const config_snapshot& con
   CUSTOS_CHECK(check_denied(facts, trust));
   CUSTOS_CHECK(check_host(facts, config, trust.listed(facts.ek_spki_sha256) != nullptr));
   CUSTOS_CHECK(check_image(facts, config));
-  return check_boot(facts, seen);
+  return check_boot(facts, seen, config);
 }
 
 gate::gate(token_check check, gate_limits limits, host_observation_source sight)

@@ -112,8 +112,9 @@ result<void> check_token_of(const host_record& host, const token_facts& token,
   // The last verdict may be from before a quarantine.
   if (exclusion_of(config, host.host) == host_exclusion::none)
     CUSTOS_CHECK(check_verdict(host.last, token, now));
-  const host_observation seen{host.ak_name, host.reset_count, host.first_seen_in_boot,
-                              host.failed_since, host.restart_count};
+  const host_observation seen{host.ak_name,      host.reset_count,   host.first_seen_in_boot,
+                              host.failed_since, host.restart_count, false,
+                              host.rollbacks};
   CUSTOS_CHECK(check_standing(token, config, trust, seen));
   return check_certificate_denials(token, trust);
 }

@@ -15,7 +15,9 @@ UNCHANGING = ("/simulate", "/impact", "/held-keys", "/explain", "/token-keys", "
 SIMULATED = {"POST /attestation/v1/hosts/{host}/approve", "POST /attestation/v1/hosts/{host}/reject",
              "DELETE /attestation/v1/hosts/{host}/boots/{id}", "POST /cluster/v1/log",
              "POST /keys/v1/admin/providers/{provider}/primary-key", "POST /cluster/v1/rekey",
-             "POST /cluster/v1/rekey/finish"}
+             "POST /cluster/v1/rekey/finish",
+             # fleet/guests_test.py checks the record of this one.
+             "POST /attestation/v1/hosts/{host}/approve-rollback"}
 
 
 def openssl(*words, given=None):

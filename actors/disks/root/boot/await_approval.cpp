@@ -6,6 +6,7 @@
 #include "adapters/files/files.hpp"
 #include "adapters/process/exit_codes.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/checks.hpp"
 
 #include <csignal>
 #include <filesystem>
@@ -64,7 +65,7 @@ result<int> await_approval(const boot_environment& host, const folders& in) {
        pause = std::min(pause + std::chrono::seconds(1), approval_pause_max)) {
     CUSTOS_TRY(const auto status, agent->attest());
     const bool is_approved = status.state == "attested";
-    was_refused = was_refused || is_check_of_boot(status.check);
+    was_refused = was_refused || is_check_of_boot(status.check) || status.check == checks::clock;
     const std::chrono::seconds before_restart = was_refused ? std::chrono::seconds(0) : typing_time;
     if (!stays_at_prompt(settings, in, is_approved ? before_restart : pause))
       return runtime::exit_not_yet;

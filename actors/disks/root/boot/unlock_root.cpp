@@ -344,9 +344,10 @@ result<int> unlock(const boot_environment& host, const folders& in) {
     if (const auto noted = files::write_file(host.shut_out_file, as_bytes(id), 0644); !noted)
       say(noted.failure().message);
   }
-  if (is_check_of_boot(why.check)) {
-    say("if this boot is as it should be, an administrator runs `custos host approve " +
-        text::shell_operand(settings.host) + "`");
+  if (is_check_of_boot(why.check) || why.reason == cause::rolled_back) {
+    if (why.reason != cause::rolled_back) // That refusal names the command itself.
+      say("if this boot is as it should be, an administrator runs `custos host approve " +
+          text::shell_operand(settings.host) + "`");
     const auto noted = files::write_file(in.run + "/refused", {}, 0400);
     say(noted ? "the machine keeps asking, and restarts by itself after the approval"
               : noted.failure().message);

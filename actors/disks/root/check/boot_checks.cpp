@@ -8,6 +8,7 @@
 #include "actors/host/tpm/logs.hpp"
 #include "adapters/bootloader/boot_menu.hpp"
 #include "adapters/bootloader/prediction.hpp"
+#include "adapters/bootloader/proxmox_esp.hpp"
 
 #include <boost/json.hpp>
 
@@ -50,7 +51,7 @@ void check_root_volumes(const check_request& request, const boot_settings& setti
 
 } // namespace
 
-result<boot_check> run_boot_checks(const check_request& request) {
+result<boot_check> run_boot_checks(check_request request) {
   CUSTOS_TRY(const auto settings, load_settings(request.in));
   auto of_data = request.in;
   of_data.kind = host::volume_kind::data;
@@ -71,8 +72,11 @@ result<boot_check> run_boot_checks(const check_request& request) {
       });
   if (has_boot_volume || (request.thorough && !data.volumes.empty())) {
     const auto log = host::read_event_log(request.event_log);
-    const auto next = log ? bootloader::describe_next_boots(*log, request.places)
-                          : result<predicted_boot>(log.failure());
+    const auto places = log ? bootloader::with_proxmox_esp(*log, request.places) : log.failure();
+    if (places)
+      request.places = *places;
+    const auto next = places ? bootloader::describe_next_boots(*log, request.places)
+                             : result<predicted_boot>(places.failure());
     const auto running = log ? eventlog::parse(*log) : log.failure();
     if (has_root)
       check_root_volumes(request, settings, data, next,

@@ -34,7 +34,7 @@ struct boot_check {
 
 /// Runs all checks and reports the result to the agent. Without bound volumes it returns no
 /// findings, and the agent forgets the last result. Fails if the settings cannot be read.
-result<boot_check> run_boot_checks(const check_request& request);
+result<boot_check> run_boot_checks(check_request request);
 
 /// Runs the checks in a hurry. Prints the answer and the findings from `least` up on standard
 /// error, unless the answer is a plain yes.

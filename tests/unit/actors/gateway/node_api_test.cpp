@@ -1425,7 +1425,7 @@ TEST_F(node_api_test, lists_hosts_briefly) {
 }
 
 TEST_F(node_api_test, shows_no_verdict_during_the_first_attestation_of_a_host) {
-  ASSERT_TRUE(services.hosts->see_clock("db-1", as_bytes("ak"), {}, false, 7));
+  ASSERT_TRUE(services.hosts->see_clock("db-1", as_bytes("ak"), {}, {}, 7));
   const auto answer = as_administrator("GET", "/attestation/v1/hosts/db-1");
   EXPECT_EQ(answer.status, 200);
   EXPECT_FALSE(json_of(answer).contains("verdict"));

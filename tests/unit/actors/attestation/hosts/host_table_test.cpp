@@ -15,7 +15,7 @@ tpm::clock_info at(std::uint64_t clock, std::uint32_t resets = 7, std::uint32_t 
 
 std::string refusal(host_table& t, const tpm::clock_info& c, byte_view key = ak,
                     bool require_safe = false) {
-  const auto seen = t.see_clock("h", key, c, require_safe, now);
+  const auto seen = t.see_clock("h", key, c, {require_safe}, now);
   return seen ? "" : seen.failure().check;
 }
 
@@ -69,7 +69,7 @@ TEST(host_table, a_clock_goes_on) {
   EXPECT_EQ(refusal(t, at(1001)), "clock") << "the same quote time twice";
   EXPECT_EQ(refusal(t, at(900)), "clock");
   EXPECT_EQ(refusal(t, at(1002)), "") << "what was refused moved nothing back";
-  const auto behind = t.see_clock("h", ak, at(5), false, now);
+  const auto behind = t.see_clock("h", ak, at(5), {}, now);
   EXPECT_TRUE(behind.failure().retryable) << "two quotes may overtake each other";
 }
 
@@ -77,7 +77,7 @@ TEST(host_table, boots_are_not_seen_backwards) {
   host_table t;
   EXPECT_EQ(refusal(t, at(5000, 7, 3)), "");
   EXPECT_EQ(refusal(t, at(10, 8, 0)), "") << "a reboot: restarts and, unsaved, the clock go back";
-  const auto before = t.see_clock("h", ak, at(6000, 7, 4), false, now);
+  const auto before = t.see_clock("h", ak, at(6000, 7, 4), {}, now);
   ASSERT_FALSE(before);
   EXPECT_EQ(before.failure().check, "clock");
   EXPECT_FALSE(before.failure().retryable);
@@ -144,7 +144,7 @@ TEST(host_table, standing_follows_authentic_verdicts) {
 
 TEST(host_table, a_first_binding_does_not_overwrite_a_later_refusal_of_the_clock) {
   host_table t;
-  const auto waiting = t.see_clock("h", ak, at(1000), false, now);
+  const auto waiting = t.see_clock("h", ak, at(1000), {}, now);
   auto refused = verdict(false, now + 1);
   refused.check = "clock";
   t.settle("h", refused, 0);
@@ -154,8 +154,8 @@ TEST(host_table, a_first_binding_does_not_overwrite_a_later_refusal_of_the_clock
 
 TEST(host_table, a_verdict_does_not_take_back_that_of_a_newer_quote) {
   host_table t;
-  const auto older = t.see_clock("h", ak, at(1000), false, now);
-  const auto newer = t.see_clock("h", ak, at(1001), false, now);
+  const auto older = t.see_clock("h", ak, at(1000), {}, now);
+  const auto newer = t.see_clock("h", ak, at(1001), {}, now);
   ASSERT_TRUE(older && newer);
   t.settle("h", verdict(false, now + 1), *newer);
   t.settle("h", verdict(true, now + 2), *older);
@@ -163,7 +163,7 @@ TEST(host_table, a_verdict_does_not_take_back_that_of_a_newer_quote) {
   EXPECT_FALSE(t.find("h")->last.accepted);
   EXPECT_EQ(t.find("h")->last_attested, now + 2) << "it was accepted all the same";
 
-  const auto next = t.see_clock("h", ak, at(1002), false, now);
+  const auto next = t.see_clock("h", ak, at(1002), {}, now);
   ASSERT_TRUE(next);
   t.settle("h", verdict(true, now + 3), *next);
   EXPECT_EQ(t.standing("h")->failed_since, 0);
@@ -175,17 +175,17 @@ TEST(host_table, a_verdict_does_not_take_back_that_of_a_newer_quote) {
 
 TEST(host_table, a_quote_that_had_no_verdict_hides_none) {
   host_table t;
-  const auto judged = t.see_clock("h", ak, at(1000), false, now);
-  ASSERT_TRUE(judged && t.see_clock("h", ak, at(1001), false, now)); // part of a long IMA log
+  const auto judged = t.see_clock("h", ak, at(1000), {}, now);
+  ASSERT_TRUE(judged && t.see_clock("h", ak, at(1001), {}, now)); // part of a long IMA log
   t.settle("h", verdict(false, now), *judged);
   EXPECT_EQ(t.standing("h")->failed_since, now);
 }
 
 TEST(host_table, a_host_that_was_forgotten_begins_anew) {
   host_table t;
-  const auto before = t.see_clock("h", ak, at(1000), false, now);
+  const auto before = t.see_clock("h", ak, at(1000), {}, now);
   t.forget("h");
-  const auto after = t.see_clock("h", ak, at(1), false, now);
+  const auto after = t.see_clock("h", ak, at(1), {}, now);
   ASSERT_TRUE(before && after);
   t.settle("h", verdict(false, now), *before);
   t.settle("h", verdict(true, now), *after);
@@ -281,7 +281,7 @@ TEST(host_table, many_threads_one_quote_each_time) {
   for (int i = 0; i < 4; ++i)
     threads.emplace_back([&] {
       for (std::uint64_t c = 1; c <= 1000; ++c)
-        if (t.see_clock("h", ak, at(c), false, now))
+        if (t.see_clock("h", ak, at(c), {}, now))
           ++accepted;
     });
   for (auto& one : threads)

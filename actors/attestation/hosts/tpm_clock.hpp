@@ -1,0 +1,35 @@
+#pragma once
+// Compares the clock in a quote with the newest one of the same attestation key. Only the TPM of a
+// virtual machine can go back, when it returns to a snapshot or is copied. Pure.
+
+#include "adapters/tpm/structures.hpp"
+#include "messages/host_verdict.hpp"
+
+namespace custos::attestation {
+
+struct clock_rules {
+  bool require_safe = false;
+  /// How far a quote may be behind another one of the same boot that has overtaken it.
+  std::uint64_t overtaking_ms = 120'000;
+  /// As in host_boots. If a record has fewer, its clock no longer counts.
+  std::uint32_t rollbacks = 0;
+};
+
+/// What a node has seen since it has refused an older state of a TPM.
+enum class older_state : std::uint8_t {
+  none,
+  refused,
+  refused_while_newer_runs, ///< The boot with the newer state has sent another quote since.
+};
+
+/// Returns how far a count went on, modulo 2^32.
+inline std::int32_t count_growth(std::uint32_t from, std::uint32_t to) {
+  return static_cast<std::int32_t>(to - from);
+}
+
+/// Fails with the check "clock" unless the quote is later than the record's. If the TPM has gone
+/// back, the cause is `cloned` or `rolled_back`, depending on `seen`. Otherwise it is retryable.
+result<void> check_clock_follows(const host_record& before, const tpm::clock_info& now,
+                                 const clock_rules& rules, older_state seen);
+
+} // namespace custos::attestation

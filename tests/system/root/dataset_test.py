@@ -1,0 +1,265 @@
+#!/usr/bin/env python3
+"""Tests bound ZFS datasets with a real site and an imitation of `zfs`. The test has its own /etc and /usr, so
+the manual's commands run as printed. Run by ctest; --binaries is the folder of the programs."""
+
+import contextlib
+import itertools
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+
+import root_disk_test
+from administrator import confirm_primary_key, make_native_provider
+from header_site import HeaderSite
+from imitated_zfs import STATE
+from manual_blocks import DOCS, blocks_of
+from root_disk_test import HOST
+from sandbox import enter_sandbox
+from stack import test_arguments, wait_for
+
+BIND, REBIND, RESCUE = (blocks_of(heading, "hosts/zfs.md")[0][1]
+                        for heading in ("Bind a dataset", "Change the key", "If the servers are lost"))
+NAME, PROPERTY, OPEN = "tank/guests", "custos:binding", "custos-host open-datasets"
+UNBIND = f"echo a new passphrase | exec custos-host unbind {NAME} --password-file -"
+HOOK = f"{DOCS.parent}/packaging/proxmox/custos-hook 100"
+SETTINGS = pathlib.Path("/etc/custos/volumes")
+
+
+def printed_keys(done):
+    return re.findall(r"(?m)^(?:[a-z]{8}-){6}[a-z]{8}$", done.stdout)
+
+
+@contextlib.contextmanager
+def zfs_state():
+    state = json.loads(STATE.read_text(encoding="utf-8"))
+    yield state
+    STATE.with_suffix(".new").write_text(json.dumps(state), encoding="utf-8")
+    STATE.with_suffix(".new").rename(STATE)
+
+
+def dataset():
+    return json.loads(STATE.read_text(encoding="utf-8"))["datasets"][NAME]
+
+
+def change(**members):
+    with zfs_state() as state:
+        state["datasets"][NAME].update(members)
+
+
+def current_key():
+    return bytes.fromhex(dataset()["key"]).decode()
+
+
+def lock():
+    change(loaded=False, mounted=False)
+
+
+class Datasets(HeaderSite):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        s = cls.stack
+        make_native_provider(s, "disk")
+        for program in ("custos", "custos-host"):
+            s.run("ln", "-sf", s.binaries.resolve() / program, "/usr/bin")
+        for program in ("zfs", "zpool"):
+            s.run("ln", "-sf", pathlib.Path(__file__).resolve().with_name("imitated_zfs.py"), f"/usr/sbin/{program}")
+        host = s.hosts[HOST]
+        pathlib.Path("/etc/custos/host.toml").write_text(f'socket = "{host["socket"]}"\n', encoding="utf-8")
+        cls.environment = {"PATH": "/usr/sbin:/usr/bin", "CUSTOS_HOST_SOCKET": str(host["socket"]),
+                           "CUSTOS_HOST_EVENT_LOG": str(host["log"])}
+
+    def setUp(self):
+        super().setUp()
+        shutil.rmtree(SETTINGS, ignore_errors=True)
+        STATE.write_text(json.dumps({"datasets": {"tank": {"guid": "1"}}}), encoding="utf-8")
+        self.stack.agent(HOST, "attest")
+        self.earlier_keys = {one["id"] for one in self.stack.custos_json("key", "list")}
+        # A simulated boot cannot be predicted, so the last command, check-boot, would answer "unknown".
+        (self.recovery_key,) = printed_keys(self.good(self.shell(BIND.rpartition("custos-host check-boot")[0])))
+
+    def shell(self, commands):
+        return subprocess.run(["sh", "-ec", commands], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              check=False, cwd=self.folder, env=self.environment, timeout=100)
+
+    def opens(self):
+        lock()
+        self.good(self.shell(OPEN))
+        self.assertTrue(dataset()["loaded"] and dataset()["mounted"])
+
+    def stays_locked(self, code, why):
+        lock()
+        self.refused(self.shell(OPEN), code, why)
+        self.assertFalse(dataset()["loaded"])
+
+    def finding(self):
+        checks = json.loads(self.shell("custos-host check-boot --output json").stdout)["checks"]
+        (found,) = (one for one in checks if one["check"] in ("datasets", "recovery-key"))
+        return found["result"]
+
+    def keys_in_use(self):
+        listed = self.stack.custos_json("key", "list", "--kind", "disk")
+        return [one for one in listed if one["id"] not in self.earlier_keys and "given_up" not in one]
+
+    def interrupted(self, commands):
+        """Runs the commands with each kind of fault at each call of ZFS, and yields their results."""
+        for fault in ("kill", "fail", "fail-after"):
+            for number in itertools.count(1):
+                with zfs_state() as state:
+                    state["fault"] = [number, fault]
+                done = self.shell(commands)
+                with zfs_state() as state:
+                    was_reached = state.pop("fault", None) is None
+                with self.subTest(fault=fault, call=number):
+                    yield done
+                if not was_reached:
+                    self.assertGreater(number, 5)
+                    break
+
+    def test_it_opens_is_registered_and_follows_a_rotation(self):
+        self.assertEqual((current_key(), self.finding()), (self.recovery_key, "ok"))
+        (entry,) = self.keys_in_use()
+        self.assertEqual(entry["name"], f"ZFS={NAME}")
+        self.stack.custos("provider", "rotate", "disk")
+        confirm_primary_key(self.stack, "disk")
+        self.good(self.shell("custos-host refresh-volumes"))
+        self.stack.custos("provider", "retire", "disk", "--key", entry["primary_key"], "--force")
+        self.opens()
+        self.assertEqual(current_key(), self.recovery_key)
+
+        change(**{PROPERTY: ""})
+        self.stays_locked(66, "has lost its property")
+        self.stack.custos("key", "recover", entry["id"], "--out", self.folder / "key.ckek")
+        self.good(self.shell(f"custos-host restore-volume {NAME} --ciphertext key.ckek"))
+        self.opens()
+
+    def test_no_interruption_of_a_new_key_locks_anyone_out(self):
+        for done in self.interrupted(f"exec {REBIND}"):
+            self.assertIn(current_key(), [self.recovery_key, *printed_keys(done)])
+            self.recovery_key = current_key()
+            self.opens()
+        self.good(self.shell("custos-host refresh-volumes"))
+        self.assertEqual((len(json.loads(dataset()[PROPERTY])["keys"]), len(self.keys_in_use())), (1, 1))
+
+    def test_an_interrupted_unbind_is_repeated(self):
+        for _ in self.interrupted(UNBIND):
+            self.assertIn(current_key(), (self.recovery_key, "a new passphrase"))
+            lock()
+            if PROPERTY in dataset():
+                self.good(self.shell(UNBIND))
+            self.assertEqual((current_key(), PROPERTY in dataset()), ("a new passphrase", False))
+            self.assertFalse((SETTINGS / "datasets.json").exists())
+            (self.recovery_key,) = printed_keys(self.good(self.shell(
+                f"echo a new passphrase | custos-host bind {NAME} --password-file -")))
+
+    def test_unbind_needs_a_new_passphrase(self):
+        self.refused(self.shell(f"custos-host unbind {NAME}"), 65, "--password-file")
+        self.refused(self.shell(UNBIND.replace("a new passphrase", self.recovery_key)), 77, "Custos has, too")
+        self.refused(self.shell(UNBIND.replace("a new passphrase", "short")), 65, "8 to 512")
+        self.opens()
+        self.good(self.shell(UNBIND))
+        self.assertEqual(self.keys_in_use(), [])
+
+    def test_a_key_that_cannot_be_printed_is_not_used(self):
+        self.assertNotEqual(self.shell(f"custos-host bind {NAME} >&-").returncode, 0)
+        self.assertEqual(current_key(), self.recovery_key)
+
+    def test_a_backup_finds_the_right_one_of_two_keys(self):
+        before = dataset()
+        self.good(self.shell(REBIND))
+        keys = json.loads(dataset()[PROPERTY])["keys"] + json.loads(before[PROPERTY])["keys"]
+        (self.folder / "backups").mkdir()
+        (self.folder / "secret").write_text("a passphrase for the backup")
+        self.stack.custos("backup", "create", "--node", self.stack.nodes["n1"]["url"], "--out",
+                          self.folder / "backups/last.custos-backup", "--passphrase-file", self.folder / "secret")
+        change(key=before["key"], **{PROPERTY: json.dumps({"format": 1, "keys": keys})})
+        lock()
+        self.good(self.shell(RESCUE))
+        self.assertTrue(dataset()["mounted"])
+
+    def test_a_replacement_is_not_used(self):
+        bound = dataset()
+        for members, why in (({"key": ""}, "it is not encrypted"), ({"guid": "7"}, "its GUID is 7"),
+                             ({"key": b"another passphrase".hex()}, "does not open with the key from Custos")):
+            change(**{**bound, **members})
+            self.stays_locked(77, why)
+            self.assertEqual((self.finding(), self.shell(f"{HOOK} pre-start").returncode > 0), ("failed", True))
+        change(loaded=True, mounted=True, keylocation="file:///etc/hostname")
+        self.refused(self.shell(OPEN), 77, "does not open")
+        self.refused(self.shell(f"{HOOK} pre-start"), 77, "from a file or a URL")
+
+    def test_a_former_key_does_not_come_back_with_its_property(self):
+        before = dataset()
+        self.good(self.shell(REBIND))
+        change(**before)
+        self.stays_locked(77, "not the one that this host has bound")
+
+    def test_an_unencrypted_child_is_not_used(self):
+        with zfs_state() as state:
+            state["datasets"][f"{NAME}/vm-100-disk-0"] = {"guid": "9", "key": ""}
+        self.stays_locked(77, "vm-100-disk-0, which is not encrypted")
+        self.refused(self.shell(REBIND), 77, "which is not encrypted")
+
+    def test_guests_wait_for_a_refused_host_until_it_is_accepted(self):
+        self.good(self.shell(f"{HOOK} pre-start"))
+        self.quarantine()
+        self.refused(self.shell(f"{HOOK} pre-start"), 77, "have refused this host")
+        self.good(self.shell(f"{HOOK} post-stop"))
+        self.assertEqual(self.finding(), "failed")
+        lock()
+        with subprocess.Popen([*OPEN.split(), "--until-open"], env=self.environment, text=True,
+                              stderr=subprocess.PIPE) as unit:
+            self.addCleanup(unit.kill)
+            self.assertIn("gets no key", unit.stderr.readline())
+            self.stack.custos("host", "quarantine", HOST, "off")
+            self.stack.agent(HOST, "attest")
+            self.assertEqual(unit.wait(100), 0)
+        self.good(self.shell(f"{HOOK} pre-start"))
+
+    def test_a_kept_key_opens_it_without_a_server(self):
+        s = self.stack
+        s.custos("provider", "set", "disk", "--days-without-node", 7)
+        self.addCleanup(s.custos, "provider", "set", "disk", "--days-without-node", 0)
+        self.good(self.shell(REBIND))
+        s.stop("n1")
+        try:
+            self.opens()
+            self.good(self.shell(f"{HOOK} pre-start"))
+            self.assertEqual(self.finding(), "unknown")
+        finally:
+            s.start_node("n1")
+            wait_for("the host attests", lambda: s.agent(HOST, "attest", check=False).returncode == 0)
+
+    def test_a_sealed_key_is_replaced_after_it_was_shown(self):
+        self.assertEqual(self.good(self.shell(f"{REBIND.strip()} --recovery-recipient {self.public}")).stdout, "")
+        show = f"custos-host show-recovery-key {NAME} --recipient-key {self.private}"
+        shown = printed_keys(self.good(self.shell(show)))
+        self.assertEqual(shown, [current_key()])
+        records = self.reported("key.recovery-key-shown")
+        self.assertEqual(self.good(self.shell("custos-host refresh-volumes")).stdout, "")
+        self.assertNotIn(current_key(), shown)
+        self.assertEqual(printed_keys(self.good(self.shell(show))), [current_key()])
+        wait_for("the audit log has it", lambda: self.reported("key.recovery-key-shown") > records)
+        self.opens()
+
+    def test_a_missing_dataset_is_unbound_by_name(self):
+        self.good(self.shell(f"{DOCS.parent}/packaging/systemd/custos-volumes-generator units\n"
+                             "grep Wants=custos-zfs.service units/multi-user.target.d/*"))
+        with zfs_state() as state:
+            del state["datasets"][NAME]
+        self.refused(self.shell(OPEN), 66, "does not exist")
+        self.assertIn("no dataset was changed", self.good(self.shell(f"custos-host unbind {NAME}")).stderr)
+        self.good(self.shell(OPEN))
+
+    def test_check_boot_does_not_assume_that_the_pool_is_imported(self):
+        self.good(self.shell("zpool set cachefile=none tank"))
+        self.assertEqual(self.finding(), "unknown")
+
+
+if __name__ == "__main__":
+    enter_sandbox()
+    root_disk_test.BINARIES = test_arguments().binaries
+    unittest.main()
