@@ -16,5 +16,6 @@ file(GLOB vapi_sources CONFIGURE_DEPENDS "${coordinator}/vapi/*.cpp" "${coordina
 custos_library(fuzzed_vapi PUBLIC custos_serving SOURCES ${vapi_sources} "${coordinator}/api/canonical_name.cpp"
   "${coordinator}/api/documents.cpp" "${CMAKE_BINARY_DIR}/contract.cpp")
 target_link_libraries(vapi_fuzz PRIVATE fuzzed_vapi)
+target_link_libraries(dataset_fuzz PRIVATE custos_zfs)
 target_link_libraries(kubernetes_fuzz PRIVATE custos_integrations)
 target_link_libraries(transit_fuzz PRIVATE custos_integrations)

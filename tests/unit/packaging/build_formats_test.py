@@ -16,6 +16,30 @@ import unittest
 BUILD = pathlib.Path(__file__).resolve().parents[3] / "packaging/formats/build.py"
 ELF_MACHINES = {"amd64": 62, "arm64": 183}
 RPM_NAMES = {"amd64": "x86_64", "arm64": "aarch64"}
+# It stands in for SELinux's policy and its tools.
+POLICY_SPEC = """Name: policy
+Version: 1
+Release: 1
+Summary: policy
+License: none
+BuildArch: noarch
+%description
+%install
+install -D /dev/null %{buildroot}/etc/selinux/config
+echo '#!/bin/sh
+[ "$1" = --list-modules ] && exec cat /etc/modules-loaded
+echo "$@" >>/etc/modules-loaded' | install -D /dev/stdin %{buildroot}/usr/sbin/semodule
+%files
+/etc/selinux/config
+/usr/sbin/semodule
+"""
+# The installation changes only copies of these folders, and systemd does not run.
+IMAGE_BUILD = """mount -t tmpfs image . && cd "$PWD" && mount -t tmpfs image /run
+for one in etc usr; do
+  mkdir $one $one.work && mount -t overlay -o lowerdir=/$one,upperdir=$one,workdir=$one.work image /$one
+done
+rm -f /etc/selinux/config /usr/sbin/semodule
+"""
 
 
 def program(architecture):
@@ -101,6 +125,20 @@ class Formats(Folder):
         self.environment.update(TZ="Asia/Tokyo", SOURCE_DATE_EPOCH="1")
         self.call("sh", "-c", 'umask 077; exec "$@"', "sh", sys.executable, BUILD, again)
         self.assertEqual(self.contents(again), self.contents(self.packages))
+
+    def test_the_selinux_module_is_loaded_even_if_the_policy_is_installed_after_the_agent(self):
+        if self.call("unshare", "--mount", "true", check=False).returncode != 0:
+            self.skipTest("it needs root for a mount namespace")
+        self.build(self.packages)
+        (self.top / "policy.spec").write_text(POLICY_SPEC)
+        self.call("rpmbuild", "-bb", f"--define=_rpmdir {self.top}", self.top / "policy.spec")
+        agent, policy = self.packages / "custos-host-1.0-1.x86_64.rpm", self.top / "noarch/policy-1-1.noarch.rpm"
+        for transactions in ([f"{agent} {policy}"], [agent, policy], [policy, agent]):
+            top = tempfile.mkdtemp(dir=self.top)
+            installs = "".join(f"rpm --dbpath {top}/db --nodeps --ignorearch -i {one}\n" for one in transactions)
+            loaded = self.call("unshare", "--mount", "sh", "-ec", f"{IMAGE_BUILD}{installs}cat /etc/modules-loaded",
+                               cwd=top)
+            self.assertIn(b"\n--noreload --install /usr/share/custos/selinux/custos-unit.cil\n", b"\n" + loaded.stdout)
 
     def test_puts_a_cryptsetup_plug_in_into_the_library_folder_of_each_system(self):
         debian, other = "/usr/lib/aarch64-linux-gnu/cryptsetup/token.so", "/usr/lib64/cryptsetup/token.so"

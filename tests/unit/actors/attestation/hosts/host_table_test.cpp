@@ -1,4 +1,5 @@
 #include "actors/attestation/hosts/host_table.hpp"
+#include "messages/causes.hpp"
 
 #include <gtest/gtest.h>
 #include <thread>
@@ -28,6 +29,31 @@ host_verdict verdict(bool accepted, std::int64_t when, bool retryable = false,
   v.authentic = authentic;
   v.image = accepted ? "web" : "";
   return v;
+}
+
+cause cause_of(host_table& t, const tpm::clock_info& c, std::uint32_t rollbacks = 0) {
+  const auto seen = t.see_clock("h", ak, c, {.rollbacks = rollbacks}, now);
+  return seen ? cause::none : seen.failure().reason;
+}
+
+TEST(host_table, each_approval_accepts_one_older_state_of_a_tpm) {
+  host_table t;
+  ASSERT_EQ(cause_of(t, at(900'000)), cause::none);
+  EXPECT_TRUE(t.see_clock("h", ak, at(890'000), {}, now).failure().retryable);
+  EXPECT_EQ(cause_of(t, at(1000)), cause::rolled_back) << "a snapshot with its memory";
+  EXPECT_EQ(cause_of(t, at(1000, 5)), cause::rolled_back);
+  EXPECT_EQ(cause_of(t, at(1000, 5), 1), cause::none);
+  EXPECT_EQ(cause_of(t, at(1000, 4), 1), cause::rolled_back);
+  EXPECT_EQ(cause_of(t, at(2000, 6), 2), cause::none);
+  EXPECT_EQ(cause_of(t, at(1000, 4), 2), cause::rolled_back) << "an unused approval has ended";
+}
+
+TEST(host_table, an_older_state_is_a_clone_once_the_newer_one_goes_on) {
+  host_table t;
+  ASSERT_EQ(cause_of(t, at(1000)), cause::none);
+  EXPECT_EQ(cause_of(t, at(1000, 5)), cause::rolled_back);
+  EXPECT_EQ(cause_of(t, at(2000)), cause::none);
+  EXPECT_EQ(cause_of(t, at(2000, 5)), cause::cloned);
 }
 
 TEST(host_table, visits_hosts_in_order_and_only_as_many_as_are_wanted) {

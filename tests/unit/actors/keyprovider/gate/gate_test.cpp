@@ -295,6 +295,22 @@ TEST_F(gate_test, a_token_ends_with_the_boot_it_is_about) {
   EXPECT_EQ(refused_by(g), "") << "another node saw the newer boot";
 }
 
+TEST_F(gate_test, a_node_that_has_seen_later_boots_follows_an_approved_rollback) {
+  facts.ak_name = bytes(34, 1);
+  facts.reset_count = 5;
+  facts.issued = now - 100;
+  host_observation seen{bytes(34, 1), 7, now - 200, 0};
+  gate g([this](std::string_view, std::int64_t) -> result<token_facts> { return facts; }, {},
+         [&](const std::string&) { return std::optional(seen); });
+  EXPECT_EQ(refused_by(g), "gate-boot");
+  config.boots[facts.host].rollbacks = 1;
+  EXPECT_EQ(refused_by(g), "");
+  seen.first_seen_in_boot = now - 50;
+  EXPECT_EQ(refused_by(g), "gate-boot") << "the token is from before those boots";
+  seen = {bytes(34, 1), 7, now - 200, 0, 0, false, 1};
+  EXPECT_EQ(refused_by(g), "gate-boot") << "those boots came after the approval";
+}
+
 TEST_F(gate_test, cve_2018_6622_a_token_ends_with_a_sleep_of_the_tpm) {
   facts.ak_name = bytes(34, 1);
   facts.reset_count = 7;
