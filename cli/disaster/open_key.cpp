@@ -10,8 +10,8 @@
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/disaster/luks_header.hpp"
 #include "cli/disaster/offline_key.hpp"
+#include "messages/protocol/dataset_binding.hpp"
 #include "messages/protocol/gateway/key_wire.hpp"
-#include "messages/protocol/host/dataset_binding.hpp"
 #include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <unistd.h>

@@ -1,7 +1,7 @@
 // The properties of ZFS datasets, which anyone who has the disks can write.
 
 #include "adapters/zfs/listing.hpp"
-#include "messages/protocol/host/dataset_binding.hpp"
+#include "messages/protocol/dataset_binding.hpp"
 
 #include <cstdlib>
 

@@ -63,12 +63,12 @@ int open_all(const host::agent_address& agent, const root::folders& in, bool wai
     std::set<std::string> current;
     for (const auto& failure : failures) {
       current.insert(failure.message);
-      if (!printed.contains(failure.message))
+      if (printed.insert(failure.message).second)
         code = complain(failure);
     }
     if (failures.empty() || !waits)
       return code;
-    if (printed.empty())
+    if (pause == first_dataset_pause)
       root::say("guests wait until each bound dataset is open. Approve this host, or enter the "
                 "recovery key in `zfs load-key`");
     printed = std::move(current);

@@ -4,7 +4,7 @@
 // then drop the others. A stored key is dropped only after another one has opened the dataset.
 
 #include "actors/disks/datasets/dataset_list.hpp"
-#include "messages/protocol/host/dataset_binding.hpp"
+#include "messages/protocol/dataset_binding.hpp"
 
 namespace custos::datasets {
 

@@ -1,4 +1,4 @@
-#include "messages/protocol/host/dataset_binding.hpp"
+#include "messages/protocol/dataset_binding.hpp"
 
 #include "adapters/json/json.hpp"
 #include "messages/config.hpp"
