@@ -519,6 +519,14 @@ struct rejected_boot {
 inline constexpr std::size_t rejection_marks_max = 32;
 inline constexpr std::size_t rejected_boots_max = 16;
 
+/// The state of a TPM to which a person has let its host return. Later quotes must follow it.
+struct approved_rollback {
+  std::uint32_t number = 0; ///< It grows with each approval, so that a node applies each only once.
+  bytes ak_name = {};       ///< The key whose counts these are.
+  std::uint32_t reset_count = 0, restart_count = 0;
+  std::int64_t clock = 0;
+};
+
 /// Boots that are accepted of one host; of more, the oldest leave.
 inline constexpr std::size_t accepted_boots_max = 4;
 
@@ -532,8 +540,8 @@ struct host_boots {
   /// first: else what was withdrawn would come back with a change that began before.
   std::int64_t revision = 0;
   std::optional<waiting_boot> waiting = {};
-  std::vector<rejected_boot> rejected = {}; ///< The oldest comes first.
-  std::uint32_t rollbacks = 0; ///< The number of returns to a snapshot that a person has approved.
+  std::vector<rejected_boot> rejected = {};       ///< The oldest comes first.
+  std::optional<approved_rollback> rollback = {}; ///< The latest one.
 };
 
 /// Who a host is: bound when it is attested first, never changed silently. Replicated like all

@@ -129,8 +129,12 @@ error explain_missing_boot(const session& s, const std::string& host, error why)
   session asking(s.options());
   const auto statuses = host_statuses(asking);
   const auto command = "`custos host approve " + text::shell_operand(host);
-  if (statuses && is_check_of_tpm(json::text_of(
-                      json::object_of(json::object_of(*statuses, host), "status"), "check")))
+  if (!statuses)
+    return why;
+  const auto& status = json::object_of(json::object_of(*statuses, host), "status");
+  if (json::text_of(status, "check") == checks::clock)
+    why.message = host + " is refused for its TPM's clock: " + json::text_of(status, "error");
+  else if (is_check_of_tpm(json::text_of(status, "check")))
     why.message = "the TPM of " + host + " is not trusted for it. To see it, run " + command +
                   " --dry-run`, and to trust it, " + command + " --trust-tpm --yes`";
   return why;

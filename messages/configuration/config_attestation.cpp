@@ -188,6 +188,14 @@ void members(auto& v, like<rejected_boot> auto& x) {
     texts<text>{rejection_marks_max, {}, "each mark once", {object_name_bytes_max}});
 }
 
+void members(auto& v, like<approved_rollback> auto& x) {
+  v.required("number", x.number, range{1, UINT32_MAX});
+  v.required("ak_name", x.ak_name, hex{ak_name_bytes_max});
+  v.required("reset_count", x.reset_count, range{0, UINT32_MAX});
+  v.required("restart_count", x.restart_count, range{0, UINT32_MAX});
+  v.required("clock", x.clock, range{0, INT64_MAX});
+}
+
 void members(auto& v, like<host_binding> auto& x) {
   v.required("ek_spki_sha256", x.ek_spki_sha256, digest{});
   v.always("quarantined", x.quarantined, flag{});
@@ -216,7 +224,7 @@ void members(auto& v, like<host_boots> auto& x) {
   v.required("revision", x.revision, range{1, boots_revision_max});
   v("waiting", x.waiting, newer{part<>{}});
   v("rejected", x.rejected, newer{parts<>{rejected_boots_max}});
-  v("rollbacks", x.rollbacks, newer{range{0, UINT32_MAX}});
+  v("rollback", x.rollback, newer{part<>{}});
 }
 
 void members(auto& v, like<token_key> auto& x) {

@@ -105,7 +105,7 @@ class Zfs(DataVolume):
         self.say("a dataset is bound, and a pool is made on a bound volume")
         machine = self.machine
         machine.run("mount /boot/efi; zpool create tank /dev/vdb")
-        shown = machine.run(block("Bind a dataset"))
+        shown = machine.run(f"echo {PASSPHRASE} | {{ {block('Bind a dataset')} }}")
         self.recovery_key = re.search(RECOVERY_KEY, shown)[0]
         self.expect("check-boot answers yes", "Yes: this machine will come back" in shown, shown)
         self.expect("plain ZFS accepts the recovery key", self.opens_with(self.recovery_key), shown)

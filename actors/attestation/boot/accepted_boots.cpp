@@ -116,9 +116,10 @@ std::span<const accepted_boot> boots_of(const config_snapshot& config, std::stri
   return found.shared()->boots;
 }
 
-std::uint32_t approved_rollbacks(const config_snapshot& config, std::string_view host) {
+const approved_rollback* rollback_of(const config_snapshot& config, std::string_view host) {
   const auto found = config.boots.find(host);
-  return found == config.boots.end() ? 0 : found->second.rollbacks;
+  return found == config.boots.end() || !found->second.rollback ? nullptr
+                                                                : &*found.shared()->rollback;
 }
 
 std::string id_of(const accepted_boot& boot) {
@@ -291,8 +292,12 @@ std::string document_of(const host_boots& all) {
     if (!next->facts.empty())
       out["waiting"].get_object()["facts"] = next->facts;
   }
-  if (all.rollbacks != 0)
-    out["rollbacks"] = all.rollbacks;
+  if (const auto& back = all.rollback)
+    out["rollback"] = {{"number", back->number},
+                       {"ak_name", crypto::hex(back->ak_name)},
+                       {"reset_count", back->reset_count},
+                       {"restart_count", back->restart_count},
+                       {"clock", back->clock}};
   if (!all.rejected.empty()) {
     auto& list = out["rejected"].emplace_array();
     for (const auto& one : all.rejected)

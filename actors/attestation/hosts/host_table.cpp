@@ -148,6 +148,32 @@ host_table::entry* host_table::make(stripe& s, const host_id& host) {
   return &e;
 }
 
+void host_table::return_to(entry& e, const approved_rollback& approved, std::int64_t now) {
+  auto& r = e.record;
+  r.ak_name = approved.ak_name;
+  r.reset_count = approved.reset_count;
+  r.restart_count = approved.restart_count;
+  r.clock = static_cast<std::uint64_t>(approved.clock);
+  r.first_seen_in_boot = now;
+  r.has_missed_boot = true;
+  e.ima.reset();
+  e.left_initramfs = false;
+  e.older = older_state::none;
+  e.older_clock.reset();
+}
+
+std::optional<approved_rollback> host_table::refused_state_of(std::string_view host) const {
+  const auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  const auto found = s.hosts.find(host);
+  if (found == s.hosts.end() || !found->second.older_clock)
+    return std::nullopt;
+  const auto& r = found->second.record;
+  const auto& older = *found->second.older_clock;
+  return approved_rollback{r.rollbacks + 1, r.ak_name, older.reset_count, older.restart_count,
+                           static_cast<std::int64_t>(older.clock & INT64_MAX)};
+}
+
 result<std::uint64_t> host_table::see_clock(const host_id& host, byte_view ak_name,
                                             const tpm::clock_info& clock, const clock_rules& rules,
                                             std::int64_t now) {
@@ -164,25 +190,29 @@ result<std::uint64_t> host_table::see_clock(const host_id& host, byte_view ak_na
     return full;
   }
   auto& r = e->record;
+  if (const auto* const back = rules.rollback;
+      back != nullptr && back->number > r.rollbacks && std::ranges::equal(back->ak_name, ak_name))
+    return_to(*e, *back, now);
+  // Another verifier may still have the configuration from before the approval.
+  r.rollbacks = std::max(r.rollbacks, rules.rollback == nullptr ? 0 : rules.rollback->number);
   const bool same_key = std::ranges::equal(r.ak_name, ak_name);
-  const auto follows = same_key ? check_clock_follows(r, clock, rules, e->older) : result<void>();
-  if (!follows && rules.rollbacks <= r.rollbacks) {
-    if (!follows.failure().retryable && e->older == older_state::none)
-      e->older = older_state::refused;
+  if (!same_key) {
+    r.ak_name = to_bytes(ak_name);
+  } else if (const auto follows = check_clock_follows(r, clock, rules, e->older); !follows) {
+    if (!follows.failure().retryable) {
+      e->older = std::max(e->older, older_state::refused);
+      e->older_clock = std::make_unique<tpm::clock_info>(clock);
+    }
     return follows.failure();
   }
-  if (!same_key)
-    r.ak_name = to_bytes(ak_name);
-  r.rollbacks = rules.rollbacks;
-  const bool starts_over = !same_key || !follows;
-  const bool rebooted = starts_over || r.reset_count != clock.reset_count;
+  const bool rebooted = !same_key || r.reset_count != clock.reset_count;
   if (rebooted)
     e->older = older_state::none;
   else if (e->older == older_state::refused)
     e->older = older_state::refused_while_newer_runs;
   if (rebooted)
     r.first_seen_in_boot = now;
-  r.has_missed_boot |= starts_over || count_growth(r.reset_count, clock.reset_count) > 1;
+  r.has_missed_boot |= !same_key || count_growth(r.reset_count, clock.reset_count) > 1;
   // A sleep may have cost the TPM its PCRs (CVE-2018-6622): IMA is judged from its start again.
   if (rebooted || r.restart_count != clock.restart_count) {
     e->ima.reset();

@@ -43,7 +43,10 @@ result<void> check_clock_follows(const host_record& before, const tpm::clock_inf
     return older_state_error("the TPM's clock has gone back by " +
                                  std::to_string(behind_ms / 1000) + " s",
                              before.host, seen);
-  auto e = check_error("clock", "/quote", "the TPM clock has not advanced since the last quote");
+  auto e = check_error("clock", "/quote",
+                       "the TPM clock has not advanced since the last quote. If the host has just "
+                       "returned to a snapshot, it attests again within " +
+                           std::to_string((before.clock - now.clock) / 1000 + 1) + " s");
   e.retryable = true; // Two quotes may have overtaken each other.
   return e;
 }

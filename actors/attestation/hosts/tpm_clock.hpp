@@ -11,8 +11,7 @@ struct clock_rules {
   bool require_safe = false;
   /// How far a quote may be behind another one of the same boot that has overtaken it.
   std::uint64_t overtaking_ms = 120'000;
-  /// As in host_boots. If a record has fewer, its clock no longer counts.
-  std::uint32_t rollbacks = 0;
+  const approved_rollback* rollback = nullptr;
 };
 
 /// What a node has seen since it has refused an older state of a TPM.

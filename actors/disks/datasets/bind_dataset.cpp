@@ -148,6 +148,9 @@ result<int> bind(const host::agent_address& agent, const root::folders& in,
     root::say("warning: the recovery key was sealed to a recipient, but the new one is only "
               "printed. Save it, or bind again with --recovery-recipient");
   CUSTOS_CHECK(replace_key(agent, in, known, keys));
+  if (const auto* const former = all.find(top.name); former != nullptr && former->guid != top.guid)
+    root::say("warning: the dataset that had this name before is no longer opened at boot. Bind it "
+              "under its new name, or remove its key with `custos key forget`");
   root::say(top.name + " is bound to the provider " + known.provider +
             ", and its key was tested. ZFS has only one key, so the former " +
             (working ? "recovery key" : "passphrase or key file") + " no longer opens it");

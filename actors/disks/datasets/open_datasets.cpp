@@ -36,7 +36,10 @@ result<void> open_dataset(const host::agent_address& agent, const known_dataset&
     CUSTOS_TRY(tree, verified_tree(known));
   }
   for (const auto& name : still_to_mount(tree))
-    CUSTOS_CHECK(zfs::mount(name));
+    if (const auto mounted = zfs::mount(name); !mounted && name == known.name)
+      return mounted;
+    else if (!mounted) // A child from an unfinished `zfs receive` must not hold back all guests.
+      root::say("warning: " + mounted.failure().message);
   return {};
 }
 
@@ -69,8 +72,9 @@ int open_all(const host::agent_address& agent, const root::folders& in, bool wai
     if (failures.empty() || !waits)
       return code;
     if (pause == first_dataset_pause)
-      root::say("guests wait until each bound dataset is open. Approve this host, or enter the "
-                "recovery key in `zfs load-key`");
+      root::say("guests wait until each bound dataset is open. If one gets no key, approve this "
+                "host, or enter the recovery key in `zfs load-key`. To start them without it, run "
+                "`systemctl stop custos-zfs`");
     printed = std::move(current);
     std::this_thread::sleep_for(pause);
   }

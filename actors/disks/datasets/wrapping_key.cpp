@@ -23,10 +23,11 @@ bytes dataset_context(const known_dataset& known) {
 
 boost::json::object question_about(const char* op, const std::string& name,
                                    const dataset_key& key) {
-  return {{"op", op},
-          {"provider", key.provider},
-          {"context", crypto::base64url(key.item.context)},
-          {"label", boost::json::object{{"kind", "disk"}, {"name", "ZFS=" + name}}}};
+  boost::json::object out{
+      {"op", op}, {"provider", key.provider}, {"context", crypto::base64url(key.item.context)}};
+  if (!name.empty())
+    out["label"] = {{"kind", "disk"}, {"name", "ZFS=" + name}};
+  return out;
 }
 
 /// Returns a new key whose ciphertext was seen to open.
@@ -107,7 +108,8 @@ result<working_key> find_working_key(const host::agent_address& agent, const std
     // A ciphertext from the disks must not make the agent open another of this host's keys.
     if (known != nullptr && key.item.context != dataset_context(*known))
       continue;
-    auto passphrase = ask_passphrase(agent, name, key, keep);
+    // The key of a dataset that is not in the list may be that of its original.
+    auto passphrase = ask_passphrase(agent, known != nullptr ? name : "", key, keep);
     if (!passphrase) {
       of_agent = of_agent.value_or(passphrase.failure());
     } else if (known == nullptr ||
@@ -157,8 +159,13 @@ result<void> keep_only(const host::agent_address& agent, const root::folders& in
 result<void> replace_key(const host::agent_address& agent, const root::folders& in,
                          known_dataset known, dataset_keys keys) {
   CUSTOS_TRY(const auto identity, root::ask_identity(agent));
-  CUSTOS_TRY(const auto next,
-             make_dataset_key(agent, known, protocol::rekey_number_of(identity.services)));
+  auto made = make_dataset_key(agent, known, protocol::rekey_number_of(identity.services));
+  if (!made) {
+    made.failure().message.insert(0, known.name + " keeps its current key, because the provider " +
+                                         known.provider + " has given no new one: ");
+    return made.failure();
+  }
+  const auto& next = *made;
   keys.insert(keys.begin(), next.stored);
   if (auto stored = store_keys(known.name, keys); !stored) {
     give_up_keys(agent, in, known, {next.stored});

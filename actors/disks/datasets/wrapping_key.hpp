@@ -19,7 +19,8 @@ result<void> store_keys(const std::string& name, const dataset_keys& keys);
 /// Returns the form in which the host's list has a key.
 std::string fingerprint_of_key(const crypto::secret_bytes& passphrase);
 
-/// Asks the agent for the passphrase. With `keep`, the agent may use or make a copy in the TPM.
+/// Asks the agent for the passphrase. The register lists it under `name`, unless that is empty.
+/// With `keep`, the agent may use or make a copy in the TPM.
 result<crypto::secret_bytes> ask_passphrase(const host::agent_address& agent,
                                             const std::string& name, const dataset_key& key,
                                             bool keep);

@@ -322,16 +322,23 @@ async<config_applied> store_rollback(const node_ports& ports, const routed_reque
                          "servers are upgraded. Until then, run `custos host forget` "
                          "and `custos host admit`");
   const auto record = ports.hosts->find(host);
-  const boots_change count = [&](host_boots all) -> result<host_boots> {
+  const auto refused = ports.hosts->refused_state_of(host);
+  const boots_change approve = [&](host_boots all) -> result<host_boots> {
     CUSTOS_CHECK(check_rollback_waits(all, record, overrule));
+    if (!refused)
+      return make_error(errc::revision_conflict,
+                        "the node has restarted since it refused " + host +
+                            ". Run `custos host attest`, and approve it again");
     if (all.ek_spki_sha256.empty())
       all.ek_spki_sha256 = bound_key_of(*config, host);
-    all.rollbacks = std::max(all.rollbacks, record->rollbacks) + 1;
+    const auto next = all.rollback ? all.rollback->number + 1 : 1;
+    all.rollback = refused;
+    all.rollback->number = std::max(refused->number, next);
     all.waiting.reset(); // The snapshot does not have the files that were announced.
     ++all.revision;
     return all;
   };
-  co_return co_await change_boots(ports, r, count);
+  co_return co_await change_boots(ports, r, approve);
 }
 
 async<http::response> approve_rollback(const node_ports& ports, const routed_request& r) {

@@ -104,10 +104,12 @@ result<void> check_boot(const token_facts& facts, const std::optional<host_obser
   constexpr std::string_view check = "gate-boot";
   if (!seen)
     return {};
-  // After an approved return to a snapshot, the counts that this node has seen no longer apply.
-  if (facts.issued > seen->failed_since && facts.issued > seen->first_seen_in_boot &&
-      seen->rollbacks < attestation::approved_rollbacks(config, facts.host))
-    return {};
+  // After an approved return to a snapshot, its counts replace those that this node has seen.
+  if (facts.issued > seen->failed_since && facts.issued > seen->first_seen_in_boot)
+    if (const auto* const back = attestation::rollback_of(config, facts.host);
+        back != nullptr && back->number > seen->rollbacks && back->ak_name == facts.ak_name &&
+        attestation::count_growth(back->reset_count, facts.reset_count) >= 0)
+      return {};
   // Another node may have seen more of the host than this one: only a token that is older than what
   // was seen here is refused. The counts go on modulo 2^32 (TPM 2.0 Part 1, 36.7).
   if (seen->ak_name != facts.ak_name) {

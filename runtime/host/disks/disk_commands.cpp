@@ -5,6 +5,7 @@
 #include "actors/disks/root/bind/refresh_root.hpp"
 #include "actors/disks/root/bind/volume_key.hpp"
 #include "actors/disks/volumes/data_volume.hpp"
+#include "adapters/zfs/datasets.hpp"
 #include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/disks/boot_agent.hpp"
 #include "runtime/host/disks/check_commands.hpp"
@@ -105,6 +106,16 @@ void add_restore_options(CLI::App* to, restore_options& o) {
       ->required();
 }
 
+result<int> bind_volume_or_dataset(const host::agent_address& agent, const folders& in,
+                                   const bind_options& o) {
+  if (datasets::is_dataset(in, o.device))
+    return datasets::bind(agent, in, o);
+  auto done = volumes::bind(agent, o);
+  if (!done && zfs::may_name_dataset(o.device))
+    done.failure().message += ". `zfs list` shows no dataset of that name either";
+  return done;
+}
+
 void add_data_volume_commands(const command_adder& add, const host::agent_address& agent,
                               const runtime::host_options& host) {
   const auto a = std::make_shared<arguments>();
@@ -114,11 +125,7 @@ void add_data_volume_commands(const command_adder& add, const host::agent_addres
   auto* c = add("bind",
                 "Open a LUKS2 data volume or a ZFS dataset while this host is attested. A volume "
                 "gets a key slot and a recovery key; a dataset's only key is replaced",
-                [a, &agent] {
-                  return datasets::is_dataset(a->in, a->to_bind.device)
-                             ? datasets::bind(agent, a->in, a->to_bind)
-                             : volumes::bind(agent, a->to_bind);
-                });
+                [a, &agent] { return bind_volume_or_dataset(agent, a->in, a->to_bind); });
   add_bind_options(c, a->to_bind);
   allow_dataset(c);
   c->add_flag(

@@ -160,9 +160,9 @@ class GuestsOfThreeServers(GuestTest):
     def test_a_server_that_was_down_follows_the_approval_of_a_rollback(self):
         s, guest = self.stack, self.template(Guest("web-1"))
         key = self.create_key(guest.name)
-        self.copy_tpm(guest, "tpm-web-1/state", "early")
-        for _ in range(3):
-            self.assertTrue(self.comes_back(guest))
+        for snapshot in ("stolen", "early"):
+            self.copy_tpm(guest, "tpm-web-1/state", snapshot)
+            self.assertTrue(self.comes_back(guest) and self.comes_back(guest))
 
         def is_refused_by_only(node):
             others = [one for one in self.NODES if one != node]
@@ -181,7 +181,11 @@ class GuestsOfThreeServers(GuestTest):
         self.assertEqual(self.states(), {"web-1": "attested"})
         s.start_node("n3")
         s.wait_agreed()
-        self.assertEqual([is_refused_by_only(node) for node in self.NODES], [False] * 3)
+        self.copy_tpm(guest, "tpm-web-1/state", "approved")
+        for state, is_refused in (("stolen", True), ("approved", False)):
+            self.copy_tpm(guest, state, "tpm-web-1/state")
+            self.comes_back(guest)
+            self.assertEqual([is_refused_by_only(node) for node in self.NODES], [is_refused] * 3, state)
 
 
 if __name__ == "__main__":

@@ -79,7 +79,8 @@ class Datasets(HeaderSite):
         self.stack.agent(HOST, "attest")
         self.earlier_keys = {one["id"] for one in self.stack.custos_json("key", "list")}
         # A simulated boot cannot be predicted, so the last command, check-boot, would answer "unknown".
-        (self.recovery_key,) = printed_keys(self.good(self.shell(BIND.rpartition("custos-host check-boot")[0])))
+        bind = BIND.rpartition("custos-host check-boot")[0]
+        (self.recovery_key,) = printed_keys(self.good(self.shell(f"echo a first passphrase | {{ {bind} }}")))
 
     def shell(self, commands):
         return subprocess.run(["sh", "-ec", commands], stdin=subprocess.DEVNULL, capture_output=True, text=True,
@@ -143,6 +144,30 @@ class Datasets(HeaderSite):
             self.opens()
         self.good(self.shell("custos-host refresh-volumes"))
         self.assertEqual((len(json.loads(dataset()[PROPERTY])["keys"]), len(self.keys_in_use())), (1, 1))
+
+    def test_an_interrupted_first_bind_is_repeated_with_the_passphrase(self):
+        self.good(self.shell(UNBIND))
+        again = f"echo a new passphrase | custos-host bind {NAME} --password-file -"
+        for done in self.interrupted(f"exec {REBIND}"):
+            self.assertIn(current_key(), ["a new passphrase", *printed_keys(done)])
+            lock()
+            self.good(self.shell(again if current_key() == "a new passphrase" else REBIND))
+            self.opens()
+            self.good(self.shell(UNBIND))
+
+    def test_a_child_that_cannot_be_mounted_holds_back_no_guest(self):
+        with zfs_state() as state:
+            state["datasets"].update({f"{NAME}/a": {"guid": "8", "is_partial": True}, f"{NAME}/b": {"guid": "9"}})
+        self.opens()
+        with zfs_state() as state:
+            self.assertTrue(state["datasets"][f"{NAME}/b"]["mounted"])
+
+    def test_a_copy_does_not_rename_the_key_of_its_original(self):
+        with zfs_state() as state:
+            state["datasets"]["tank/copy"] = {**dataset(), "guid": "8", "loaded": False}
+        self.good(self.shell(UNBIND.replace(NAME, "tank/copy")))
+        self.assertEqual([one["name"] for one in self.keys_in_use()], [f"ZFS={NAME}"])
+        self.refused(self.shell("custos-host bind tank/typo"), 66, "no dataset of that name")
 
     def test_an_interrupted_unbind_is_repeated(self):
         for _ in self.interrupted(UNBIND):

@@ -69,7 +69,7 @@ def call(datasets, verb, *words):
         datasets[name].pop(words[0], None)
     elif verb in ("load-key", "change-key"):
         use_key(datasets[name], verb, words)
-    elif verb == "mount" and "unavailable" not in line_of(datasets, name):
+    elif verb == "mount" and "is_partial" not in datasets[name] and "unavailable" not in line_of(datasets, name):
         datasets[name]["mounted"] = True
     else:
         raise Refused(f"cannot {verb} '{name}'")

@@ -31,21 +31,26 @@ host_verdict verdict(bool accepted, std::int64_t when, bool retryable = false,
   return v;
 }
 
-cause cause_of(host_table& t, const tpm::clock_info& c, std::uint32_t rollbacks = 0) {
-  const auto seen = t.see_clock("h", ak, c, {.rollbacks = rollbacks}, now);
+cause cause_of(host_table& t, const tpm::clock_info& c, const approved_rollback* back = nullptr) {
+  const auto seen = t.see_clock("h", ak, c, {.rollback = back}, now);
   return seen ? cause::none : seen.failure().reason;
 }
 
-TEST(host_table, each_approval_accepts_one_older_state_of_a_tpm) {
+TEST(host_table, an_approval_accepts_the_refused_state_once_and_no_older_one) {
   host_table t;
+  host_table other;
   ASSERT_EQ(cause_of(t, at(900'000)), cause::none);
+  ASSERT_EQ(cause_of(other, at(900'000)), cause::none);
   EXPECT_TRUE(t.see_clock("h", ak, at(890'000), {}, now).failure().retryable);
+  EXPECT_FALSE(t.refused_state_of("h"));
   EXPECT_EQ(cause_of(t, at(1000)), cause::rolled_back) << "a snapshot with its memory";
   EXPECT_EQ(cause_of(t, at(1000, 5)), cause::rolled_back);
-  EXPECT_EQ(cause_of(t, at(1000, 5), 1), cause::none);
-  EXPECT_EQ(cause_of(t, at(1000, 4), 1), cause::rolled_back);
-  EXPECT_EQ(cause_of(t, at(2000, 6), 2), cause::none);
-  EXPECT_EQ(cause_of(t, at(1000, 4), 2), cause::rolled_back) << "an unused approval has ended";
+  const auto back = t.refused_state_of("h").value_or(approved_rollback());
+  for (auto* const node : {&t, &other}) {
+    EXPECT_EQ(cause_of(*node, at(2000, 4), &back), cause::rolled_back);
+    EXPECT_EQ(cause_of(*node, at(2000, 6), &back), cause::none);
+    EXPECT_EQ(cause_of(*node, at(2000, 5), &back), cause::rolled_back) << "a second return";
+  }
 }
 
 TEST(host_table, an_older_state_is_a_clone_once_the_newer_one_goes_on) {
