@@ -519,10 +519,12 @@ struct rejected_boot {
 inline constexpr std::size_t rejection_marks_max = 32;
 inline constexpr std::size_t rejected_boots_max = 16;
 
-/// The state of a TPM to which a person has let its host return. Later quotes must follow it.
-struct approved_rollback {
-  std::uint32_t number = 0; ///< It grows with each approval, so that a node applies each only once.
-  bytes ak_name = {};       ///< The key whose counts these are.
+/// The state of a TPM that all later quotes must follow. A node stores the newest one that it has
+/// seen when it refuses an older one, and the approval of a rollback replaces it with that older
+/// one.
+struct earliest_state {
+  std::uint32_t rollbacks = 0; ///< The number of approvals, so that a node applies each only once.
+  bytes ak_name = {};          ///< The key whose counts these are.
   std::uint32_t reset_count = 0, restart_count = 0;
   std::int64_t clock = 0;
 };
@@ -540,8 +542,8 @@ struct host_boots {
   /// first: else what was withdrawn would come back with a change that began before.
   std::int64_t revision = 0;
   std::optional<waiting_boot> waiting = {};
-  std::vector<rejected_boot> rejected = {};       ///< The oldest comes first.
-  std::optional<approved_rollback> rollback = {}; ///< The latest one.
+  std::vector<rejected_boot> rejected = {}; ///< The oldest comes first.
+  std::optional<earliest_state> earliest = {};
 };
 
 /// Who a host is: bound when it is attested first, never changed silently. Replicated like all

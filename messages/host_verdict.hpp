@@ -106,7 +106,7 @@ struct host_record {
   std::shared_ptr<const software_record> software = {}; ///< Null if the host has sent no such log.
   std::int64_t software_at = 0;     ///< The time of the last accepted evidence with such a log.
   bool is_software_current = false; ///< That was the last accepted evidence.
-  std::uint32_t rollbacks = 0;      ///< The number of the approved_rollback that the counts follow.
+  std::uint32_t rollbacks = 0;      ///< As in the earliest_state that the counts follow.
 };
 
 /// A page of records, by host id, after this one.

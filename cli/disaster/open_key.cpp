@@ -77,7 +77,7 @@ result<crypto::secret_bytes> open_dataset_key(const open_key_arguments& a) {
     const auto opens = key ? zfs::test_key(a.from, *key) : key.failure();
     if (opens)
       return key;
-    why = opens.failure();
+    why = make_error(errc::crypto_failure, opens.failure().message);
   }
   return why;
 }

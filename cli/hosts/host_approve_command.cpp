@@ -133,7 +133,8 @@ error explain_missing_boot(const session& s, const std::string& host, error why)
     return why;
   const auto& status = json::object_of(json::object_of(*statuses, host), "status");
   if (json::text_of(status, "check") == checks::clock)
-    why.message = host + " is refused for its TPM's clock: " + json::text_of(status, "error");
+    why.message = host + " is refused for its TPM's clock, and has to wait or leave its quarantine "
+                         "first. `custos host list` shows which";
   else if (is_check_of_tpm(json::text_of(status, "check")))
     why.message = "the TPM of " + host + " is not trusted for it. To see it, run " + command +
                   " --dry-run`, and to trust it, " + command + " --trust-tpm --yes`";

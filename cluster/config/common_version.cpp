@@ -153,8 +153,8 @@ const char* of_version_14(const config_object& object) {
 
 object_version first_version_of(const config_object& object) {
   if (const auto* const boots = std::get_if<host_boots>(&object);
-      boots != nullptr && boots->rollback)
-    return {cluster_version_rollbacks, "/rollback"};
+      boots != nullptr && boots->earliest)
+    return {cluster_version_rollbacks, "/earliest"};
   if (is_of_software(kind_of(object)))
     return {cluster_version_software, "/"};
   if (const auto* const provider = std::get_if<key_provider>(&object);

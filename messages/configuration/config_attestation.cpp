@@ -188,8 +188,8 @@ void members(auto& v, like<rejected_boot> auto& x) {
     texts<text>{rejection_marks_max, {}, "each mark once", {object_name_bytes_max}});
 }
 
-void members(auto& v, like<approved_rollback> auto& x) {
-  v.required("number", x.number, range{1, UINT32_MAX});
+void members(auto& v, like<earliest_state> auto& x) {
+  v.required("rollbacks", x.rollbacks, range{0, UINT32_MAX});
   v.required("ak_name", x.ak_name, hex{ak_name_bytes_max});
   v.required("reset_count", x.reset_count, range{0, UINT32_MAX});
   v.required("restart_count", x.restart_count, range{0, UINT32_MAX});
@@ -224,7 +224,7 @@ void members(auto& v, like<host_boots> auto& x) {
   v.required("revision", x.revision, range{1, boots_revision_max});
   v("waiting", x.waiting, newer{part<>{}});
   v("rejected", x.rejected, newer{parts<>{rejected_boots_max}});
-  v("rollback", x.rollback, newer{part<>{}});
+  v("earliest", x.earliest, newer{part<>{}});
 }
 
 void members(auto& v, like<token_key> auto& x) {

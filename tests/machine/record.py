@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Boots a machine and keeps what it measured, as data for other tests.
 
-    record.py --disk grub|uki [--before SCRIPT] [--no-secure-boot] [--ovmf FOLDER] [--generation-id UUID] FOLDER
+    record.py --disk grub|uki [--before SCRIPT] [--no-secure-boot]
+              [--ovmf FOLDER] [--generation-id UUID] FOLDER
 
 `--before`: run as root in a first boot; the next one is recorded. FOLDER gets the boot log
 (boot.bin) and those of IMA (ima.bin) and systemd (tpm2-measure.log) as far as there are any, the PCRs

@@ -110,7 +110,7 @@ class Zfs(DataVolume):
         self.expect("check-boot answers yes", "Yes: this machine will come back" in shown, shown)
         self.expect("plain ZFS accepts the recovery key", self.opens_with(self.recovery_key), shown)
         machine.run(f"""echo kept >{NOTE}; zfs create -V 8M {DATASET}/disk
-printf '{PASSPHRASE}' | cryptsetup luksFormat --pbkdf pbkdf2 --pbkdf-force-iterations 1000 --key-file - /dev/vdc
+printf '{PASSPHRASE}' | cryptsetup luksFormat --pbkdf pbkdf2 --pbkdf-force-iterations 1000 /dev/vdc -
 echo '{PASSPHRASE}' | custos-host bind /dev/vdc --password-file -
 cryptsetup open /dev/vdc vault; zpool create vault /dev/mapper/vault; echo vault >/vault/note
 echo "vault UUID=$(cryptsetup luksUUID /dev/vdc) none luks,_netdev" >>/etc/crypttab
@@ -120,8 +120,8 @@ echo "vault UUID=$(cryptsetup luksUUID /dev/vdc) none luks,_netdev" >>/etc/crypt
         cycles = machine.run("journalctl -b -o cat | grep 'ordering cycle' || :")
         self.expect("systemd found no cycle", not cycles, cycles)
         # A refused boot would wait for this volume's passphrase.
-        machine.run(f"{HOOK}\nsystemctl disable custos-zfs-import@vault; zpool export vault; rm /etc/crypttab\n"
-                    "mkdir -p /vault; echo vault >/vault/note; sync")
+        machine.run(f"{HOOK}\nsystemctl disable custos-zfs-import@vault; zpool export vault\n"
+                    "rm /etc/crypttab; mkdir -p /vault; echo vault >/vault/note; sync")
 
     def rotate(self):
         self.say("the primary key is rotated, and the old one retired")
@@ -135,7 +135,7 @@ echo "vault UUID=$(cryptsetup luksUUID /dev/vdc) none luks,_netdev" >>/etc/crypt
         self.expect("it opens, and keeps its recovery key", self.opens_with(self.recovery_key), entry)
 
     def take_working_key(self, output):
-        working = [key for key in [self.recovery_key, *re.findall(RECOVERY_KEY, output)] if self.opens_with(key)]
+        working = list(filter(self.opens_with, [self.recovery_key, *re.findall(RECOVERY_KEY, output)]))
         self.expect("a recovery key that was printed opens it", len(working) == 1, output)
         self.recovery_key = working[0]
 
@@ -169,8 +169,8 @@ echo "vault UUID=$(cryptsetup luksUUID /dev/vdc) none luks,_netdev" >>/etc/crypt
         self.stack.custos("host", "quarantine", "machine", "on")
         self.fails("the hook stops a start at once", HOOK, "have refused this host")
         self.reboot()
-        machine.wait("the unit's refusal", lambda: "guests wait" in machine.run("journalctl -b -u custos-zfs"),
-                     ATTEST_SECONDS_MAX)
+        machine.wait("the unit's refusal",
+                     lambda: "guests wait" in machine.run("journalctl -b -u custos-zfs"), ATTEST_SECONDS_MAX)
         seen = machine.run(f"zfs get -Ho value keystatus {DATASET}; ls /run/guests 2>/dev/null || :")
         self.expect("the dataset is locked, and no guest has started", seen == "unavailable\n", seen)
         self.fails("the hook stops a start", HOOK, "have refused this host")
@@ -197,11 +197,12 @@ zfs set "custos:binding=$(zfs get -Ho value custos:binding tank/real)" {DATASET}
         machine = self.machine
         machine.run(SYNC_ESP)
         self.reboot()
-        self.wait_state("failed")
-        self.stack.custos("host", "approve", "machine", "--yes")
-        self.guests_find("after the approval of a refused boot")
+        self.guests_find("the same kernel needs no approval")
         self.show(machine.run("custos-host check-boot"))
+
+    def announce(self):
         self.say("a new initrd is announced from there")
+        machine = self.machine
         machine.run(f"head -c 512 /dev/zero >>/boot/initrd.img-$(uname -r)\n{SYNC_ESP}")
         announced = machine.run("custos-host announce", check=False)
         self.expect("it waits for an approval", "Before the reboot" in announced.stdout, announced)
@@ -219,8 +220,8 @@ zfs set "custos:binding=$(zfs get -Ho value custos:binding tank/real)" {DATASET}
                  files / "backups/last.custos-backup", "--passphrase-file", files / "secret")
         s.stop("n1")
         machine.put(files.parent)
-        note = machine.run("systemctl stop custos-host; mv /etc/custos /etc/lost\n"
-                           f"zpool export tank; zpool import tank\n{block('If the servers are lost')}cat {NOTE}")
+        note = machine.run("systemctl stop custos-host; mv /etc/custos /etc/lost; zpool export tank\n"
+                           f"zpool import tank\n{block('If the servers are lost')}cat {NOTE}")
         self.expect("a backup alone opens the dataset", note.endswith("kept\n"), note)
         machine.run("mv /etc/lost /etc/custos")
         machine.run_at_terminal(block("Unbind a dataset"), ": ", PASSPHRASE)
@@ -235,6 +236,7 @@ zfs set "custos:binding=$(zfs get -Ho value custos:binding tank/real)" {DATASET}
         self.quarantine()
         self.replace()
         self.proxmox_layout()
+        self.announce()
         self.lose_the_servers()
 
 

@@ -116,10 +116,10 @@ std::span<const accepted_boot> boots_of(const config_snapshot& config, std::stri
   return found.shared()->boots;
 }
 
-const approved_rollback* rollback_of(const config_snapshot& config, std::string_view host) {
+const earliest_state* earliest_state_of(const config_snapshot& config, std::string_view host) {
   const auto found = config.boots.find(host);
-  return found == config.boots.end() || !found->second.rollback ? nullptr
-                                                                : &*found.shared()->rollback;
+  return found == config.boots.end() || !found->second.earliest ? nullptr
+                                                                : &*found.shared()->earliest;
 }
 
 std::string id_of(const accepted_boot& boot) {
@@ -292,8 +292,8 @@ std::string document_of(const host_boots& all) {
     if (!next->facts.empty())
       out["waiting"].get_object()["facts"] = next->facts;
   }
-  if (const auto& back = all.rollback)
-    out["rollback"] = {{"number", back->number},
+  if (const auto& back = all.earliest)
+    out["earliest"] = {{"rollbacks", back->rollbacks},
                        {"ak_name", crypto::hex(back->ak_name)},
                        {"reset_count", back->reset_count},
                        {"restart_count", back->restart_count},

@@ -27,8 +27,8 @@ inline std::uint32_t pcrs_of(const accepted_boot& boot) {
 std::span<const accepted_boot> boots_of(const config_snapshot& config, std::string_view host,
                                         byte_view ek_spki_sha256);
 
-/// Returns the host's latest approved return to a snapshot, or null. It lives as long as `config`.
-const approved_rollback* rollback_of(const config_snapshot& config, std::string_view host);
+/// Returns the state that the host's quotes must follow, or null. It lives as long as `config`.
+const earliest_state* earliest_state_of(const config_snapshot& config, std::string_view host);
 
 /// Of the boots that are accepted of this host and its TPM, the one whose values these are; null:
 /// none. Valid as long as the configuration.

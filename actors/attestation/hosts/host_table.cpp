@@ -148,8 +148,9 @@ host_table::entry* host_table::make(stripe& s, const host_id& host) {
   return &e;
 }
 
-void host_table::return_to(entry& e, const approved_rollback& approved, std::int64_t now) {
+void host_table::return_to(entry& e, const earliest_state& approved, std::int64_t now) {
   auto& r = e.record;
+  r.rollbacks = approved.rollbacks;
   r.ak_name = approved.ak_name;
   r.reset_count = approved.reset_count;
   r.restart_count = approved.restart_count;
@@ -159,19 +160,24 @@ void host_table::return_to(entry& e, const approved_rollback& approved, std::int
   e.ima.reset();
   e.left_initramfs = false;
   e.older = older_state::none;
-  e.older_clock.reset();
+  e.refused_state.reset();
 }
 
-std::optional<approved_rollback> host_table::refused_state_of(std::string_view host) const {
+std::optional<earliest_state> host_table::refused_state_of(std::string_view host) const {
   const auto& s = of(host);
   const std::lock_guard guard(s.mutex);
   const auto found = s.hosts.find(host);
-  if (found == s.hosts.end() || !found->second.older_clock)
+  if (found == s.hosts.end() || !found->second.refused_state)
     return std::nullopt;
-  const auto& r = found->second.record;
-  const auto& older = *found->second.older_clock;
-  return approved_rollback{r.rollbacks + 1, r.ak_name, older.reset_count, older.restart_count,
-                           static_cast<std::int64_t>(older.clock & INT64_MAX)};
+  return *found->second.refused_state;
+}
+
+bool host_table::has_seen_later(std::string_view host, const tpm::clock_info& clock) const {
+  const auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  const auto found = s.hosts.find(host);
+  return found != s.hosts.end() && !found->second.record.ak_name.empty() &&
+         is_earlier(clock, clock_of(found->second.record));
 }
 
 result<std::uint64_t> host_table::see_clock(const host_id& host, byte_view ak_name,
@@ -190,21 +196,29 @@ result<std::uint64_t> host_table::see_clock(const host_id& host, byte_view ak_na
     return full;
   }
   auto& r = e->record;
-  if (const auto* const back = rules.rollback;
-      back != nullptr && back->number > r.rollbacks && std::ranges::equal(back->ak_name, ak_name))
-    return_to(*e, *back, now);
-  // Another verifier may still have the configuration from before the approval.
-  r.rollbacks = std::max(r.rollbacks, rules.rollback == nullptr ? 0 : rules.rollback->number);
+  const auto* const earliest =
+      rules.earliest != nullptr && std::ranges::equal(rules.earliest->ak_name, ak_name)
+          ? rules.earliest
+          : nullptr;
+  if (earliest != nullptr && earliest->rollbacks > r.rollbacks)
+    return_to(*e, *earliest, now);
   const bool same_key = std::ranges::equal(r.ak_name, ak_name);
-  if (!same_key) {
-    r.ak_name = to_bytes(ak_name);
-  } else if (const auto follows = check_clock_follows(r, clock, rules, e->older); !follows) {
+  auto follows =
+      same_key ? check_clock_follows(host, clock_of(r), clock, rules, e->older) : result<void>();
+  if (earliest != nullptr && (follows || follows.failure().retryable))
+    if (auto shared = check_clock_follows(host, clock_of(*earliest), clock, rules, e->older);
+        !shared)
+      follows = std::move(shared);
+  if (!follows) {
     if (!follows.failure().retryable) {
       e->older = std::max(e->older, older_state::refused);
-      e->older_clock = std::make_unique<tpm::clock_info>(clock);
+      e->refused_state =
+          std::make_unique<earliest_state>(state_at(clock, to_bytes(ak_name), r.rollbacks + 1));
     }
     return follows.failure();
   }
+  if (!same_key)
+    r.ak_name = to_bytes(ak_name);
   const bool rebooted = !same_key || r.reset_count != clock.reset_count;
   if (rebooted)
     e->older = older_state::none;

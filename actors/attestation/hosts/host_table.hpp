@@ -83,7 +83,9 @@ public:
                                   std::int64_t now);
   /// Returns the approval that would accept the last quote which was refused as too old. Returns
   /// nullopt if there was none since the node started.
-  [[nodiscard]] std::optional<approved_rollback> refused_state_of(std::string_view host) const;
+  [[nodiscard]] std::optional<earliest_state> refused_state_of(std::string_view host) const;
+  /// Returns true if the newest quote of the host, by whatever key, has a later clock.
+  [[nodiscard]] bool has_seen_later(std::string_view host, const tpm::clock_info& clock) const;
   /// Puts a verdict on record. One that is not authentic says nothing of the host's standing.
   /// `quote`: the number of what was judged; 0: it has none, since its clock was not good or nobody
   /// looked. Evidence of one host is judged on several threads at once: whatever is said of a quote
@@ -130,9 +132,9 @@ private:
     std::uint64_t settled = 0;   ///< number of the newest quote that had a verdict
     bool left_initramfs = false; ///< in the boot of the newest quote
     older_state older = older_state::none;
-    std::unique_ptr<tpm::clock_info> older_clock; ///< That of the last quote that was too old.
-    std::int64_t announcements_paid_at = 0;       ///< The time at which that budget is full again.
-    std::unique_ptr<numbered_boots> left_boots;   ///< As take_left_boots() returns them.
+    std::unique_ptr<earliest_state> refused_state; ///< That of the last quote that was too old.
+    std::int64_t announcements_paid_at = 0;        ///< The time at which that budget is full again.
+    std::unique_ptr<numbered_boots> left_boots;    ///< As take_left_boots() returns them.
   };
   struct stripe {
     mutable std::mutex mutex;
@@ -148,7 +150,7 @@ private:
   /// The host's entry, made if there is room. The stripe is locked by the caller.
   entry* make(stripe& s, const host_id& host);
   /// Makes the approved state the newest one that was seen.
-  static void return_to(entry& e, const approved_rollback& approved, std::int64_t now);
+  static void return_to(entry& e, const earliest_state& approved, std::int64_t now);
   /// Notes whether the verdict, which will be the newest, is about another boot.
   static void note_boot(entry& e, const host_verdict& verdict);
   void set_evidence(host_record& record, bytes sha256);

@@ -26,23 +26,31 @@ error older_state_error(const std::string& finding, const host_id& host, older_s
 
 } // namespace
 
-result<void> check_clock_follows(const host_record& before, const tpm::clock_info& now,
-                                 const clock_rules& rules, older_state seen) {
+bool is_earlier(const tpm::clock_info& a, const tpm::clock_info& b) {
+  if (a.reset_count != b.reset_count)
+    return count_growth(a.reset_count, b.reset_count) > 0;
+  if (a.restart_count != b.restart_count)
+    return count_growth(a.restart_count, b.restart_count) > 0;
+  return a.clock < b.clock;
+}
+
+result<void> check_clock_follows(const host_id& host, const tpm::clock_info& before,
+                                 const tpm::clock_info& now, const clock_rules& rules,
+                                 older_state seen) {
   const auto resets = count_growth(before.reset_count, now.reset_count);
   if (resets < 0)
-    return older_state_error("the quote is of an earlier boot than one that was seen already",
-                             before.host, seen);
+    return older_state_error("the quote is of an earlier boot than one that was seen already", host,
+                             seen);
   if (resets > 0)
     return {}; // A reboot resets the restarts, and the clock may have lost what was not saved.
   if (count_growth(before.restart_count, now.restart_count) < 0)
     return older_state_error("the quote is from before a restart of the TPM that was seen already",
-                             before.host, seen);
+                             host, seen);
   if (now.clock > before.clock)
     return {};
   if (const auto behind_ms = before.clock - now.clock; behind_ms > rules.overtaking_ms)
-    return older_state_error("the TPM's clock has gone back by " +
-                                 std::to_string(behind_ms / 1000) + " s",
-                             before.host, seen);
+    return older_state_error(
+        "the TPM's clock has gone back by " + std::to_string(behind_ms / 1000) + " s", host, seen);
   auto e = check_error("clock", "/quote",
                        "the TPM clock has not advanced since the last quote. If the host has just "
                        "returned to a snapshot, it attests again within " +

@@ -1,5 +1,6 @@
 #include "actors/attestation/verifier/inline_verifier.hpp"
 
+#include "actors/attestation/hosts/host_table.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 
 namespace custos::attestation {
@@ -46,6 +47,11 @@ std::optional<result<attestation_granted>> inline_verifier::grant(const evidence
     const auto name = by.core.sender_of(e, *config);
     if (!config->hosts.contains(name))
       return std::nullopt; // it has to be bound first
+    // Only an actor can store the refusal of an older state of the TPM. A renewal is never refused.
+    if constexpr (!std::same_as<Evidence, renewal>)
+      if (const auto quote = tpm::parse_quote(about.quote);
+          quote && deps_.shared.hosts->has_seen_later(name, quote->clock))
+        return std::nullopt;
     if (about.ima_log.size() > inline_judged_ima_bytes_max && by.core.judges_ima(config))
       return std::nullopt;
     return guarded([&] {

@@ -1,9 +1,11 @@
 #include "actors/attestation/verifier/verifier_actor.hpp"
 
 #include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/hosts/shared_refusal.hpp"
 #include "actors/attestation/verifier/announcement.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/caf_error.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <boost/json.hpp>
@@ -47,7 +49,7 @@ private:
     const auto config = config_.get();
     auto found = guarded([&] { return core_.appraise_before_binding(e, config, deps_.now()); });
     if (!found)
-      return to_caf(counted(std::move(found).failure(), began));
+      return refuse(e.host, counted(std::move(found).failure(), began).failure());
     if (found->unbound && !found->partial)
       return bind(e, *std::move(found), began);
     auto granted = counted(guarded([&] { return core_.issue(*found, e, config, deps_.now()); }),
@@ -57,6 +59,32 @@ private:
     auto promise = make_response_promise<attestation_granted>();
     take_next_boot(e, *found, *std::move(granted), promise);
     return promise;
+  }
+
+  /// Answers with the refusal. One for an older state of the TPM is stored first. If that fails,
+  /// the host's next attempt repeats it.
+  caf::result<attestation_granted> refuse(const host_id& host, const error& why) {
+    const bool is_older = why.reason == cause::rolled_back || why.reason == cause::cloned;
+    const auto boots = is_older && deps_.config_store
+                           ? with_newest_state(*config_.get(), *deps_.shared.hosts, host)
+                           : std::nullopt;
+    if (!boots)
+      return to_caf(result<attestation_granted>(why));
+    auto promise = make_response_promise<attestation_granted>();
+    request(deps_.config_store, binding_budget, command_to_store(host, *boots))
+        .then([promise, why](const config_applied&) mutable { promise.deliver(to_caf(why)); },
+              [promise, why](const caf::error&) mutable { promise.deliver(to_caf(why)); });
+    return promise;
+  }
+
+  [[nodiscard]] config_command command_to_store(const host_id& host,
+                                                const host_boots& boots) const {
+    config_command command;
+    command.kind = object_kind::host_boots;
+    command.name = host;
+    command.actor = deps_.node;
+    command.document = document_of(boots);
+    return command;
   }
 
   /// What the host announced is accepted once it is stored: it may boot at any time after the
@@ -78,12 +106,7 @@ private:
       return answer(
           {false,
            "this host has announced too many boots; repeat `custos-host announce` in a minute"});
-    config_command command;
-    command.kind = object_kind::host_boots;
-    command.name = e.host;
-    command.actor = deps_.node;
-    command.document = document_of(*boots);
-    request(deps_.config_store, binding_budget, std::move(command))
+    request(deps_.config_store, binding_budget, command_to_store(e.host, *boots))
         .then([answer, given = taken->answer](const config_applied&) mutable { answer(given); },
               [answer](const caf::error& failed) mutable {
                 answer({false, "it could not be stored: " + from_caf(failed).message});

@@ -345,7 +345,7 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
   reached.authentic = true; // The PCR values are the TPM's from here on.
   const clock_rules rules{settings.require_safe_clock,
                           (settings.challenge_life_s + std::uint64_t{clock_skew_s_max}) * 1000,
-                          rollback_of(*config, e.host)};
+                          earliest_state_of(*config, e.host)};
   auto clock = shared_.hosts->see_clock(e.host, ak.name, quote.clock, rules, now); // 11
   if (!clock && (is_renewal || std::ranges::find(settings.audit_only, clock.failure().check) ==
                                    settings.audit_only.end()))

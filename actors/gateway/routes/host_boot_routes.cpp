@@ -331,9 +331,9 @@ async<config_applied> store_rollback(const node_ports& ports, const routed_reque
                             ". Run `custos host attest`, and approve it again");
     if (all.ek_spki_sha256.empty())
       all.ek_spki_sha256 = bound_key_of(*config, host);
-    const auto next = all.rollback ? all.rollback->number + 1 : 1;
-    all.rollback = refused;
-    all.rollback->number = std::max(refused->number, next);
+    const auto next = all.earliest ? all.earliest->rollbacks + 1 : 1;
+    all.earliest = refused;
+    all.earliest->rollbacks = std::max(refused->rollbacks, next);
     all.waiting.reset(); // The snapshot does not have the files that were announced.
     ++all.revision;
     return all;

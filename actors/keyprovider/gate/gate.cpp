@@ -102,14 +102,17 @@ result<void> check_image(const token_facts& facts, const config_snapshot& config
 result<void> check_boot(const token_facts& facts, const std::optional<host_observation>& seen,
                         const config_snapshot& config) {
   constexpr std::string_view check = "gate-boot";
+  const auto* const earliest = attestation::earliest_state_of(config, facts.host);
+  const bool has_earliest = earliest != nullptr && earliest->ak_name == facts.ak_name;
+  if (has_earliest && attestation::count_growth(earliest->reset_count, facts.reset_count) < 0)
+    return refusal(errc::token_invalid, check,
+                   "a node has seen a later boot of the host than the token's; attest again");
   if (!seen)
     return {};
   // After an approved return to a snapshot, its counts replace those that this node has seen.
-  if (facts.issued > seen->failed_since && facts.issued > seen->first_seen_in_boot)
-    if (const auto* const back = attestation::rollback_of(config, facts.host);
-        back != nullptr && back->number > seen->rollbacks && back->ak_name == facts.ak_name &&
-        attestation::count_growth(back->reset_count, facts.reset_count) >= 0)
-      return {};
+  if (has_earliest && earliest->rollbacks > seen->rollbacks && facts.issued > seen->failed_since &&
+      facts.issued > seen->first_seen_in_boot)
+    return {};
   // Another node may have seen more of the host than this one: only a token that is older than what
   // was seen here is refused. The counts go on modulo 2^32 (TPM 2.0 Part 1, 36.7).
   if (seen->ak_name != facts.ak_name) {

@@ -43,8 +43,8 @@ result<int> may_start_guests(const host::agent_address& agent) {
     allowed.failure().message.insert(0, "guests must not start: ");
     return allowed.failure();
   }
-  std::cout
-      << "Guests may start: no server has refused this host, and no bound dataset is locked.\n";
+  std::cout << "Guests may start: no server has refused this host, and each dataset in its list is "
+               "open.\n";
   return runtime::exit_ok;
 }
 

@@ -41,8 +41,8 @@ def in_pcr_6(text, measured=None):
     def change(boot):
         event = Event(6, EV_COMPACT_HASH, dict(boot.events[-1].digests), text)
         event.measure(measured or text)
-        boot.events.insert(next(at for at, e in enumerate(boot.events) if (e.pcr, e.kind) == (6, EV_SEPARATOR)),
-                           event)
+        end = next(at for at, e in enumerate(boot.events) if (e.pcr, e.kind) == (6, EV_SEPARATOR))
+        boot.events.insert(end, event)
     return change
 
 
@@ -55,14 +55,14 @@ def new_firmware(boot):
 
 
 class GuestTest(FleetTest):
-    def join(self, guest):
+    def add_guest(self, guest):
         self.stack.add_host(guest.name, "6.1.0-1")
         self.power_on(guest)
         self.stack.agent(guest.name, "join", self.token("--trust-tpm"), check=False)
         return guest
 
     def template(self, guest):
-        self.join(guest)
+        self.add_guest(guest)
         self.approve(guest.name, "--as-image", "web")
         return guest
 
@@ -78,7 +78,7 @@ class Guests(GuestTest):
 
     def test_machines_of_qemu_differ_only_in_their_generation_id(self):
         self.template(Guest("web-1"))
-        second = self.join(Guest("web-2", recording="second"))
+        second = self.add_guest(Guest("web-2", recording="second"))
         self.assertTrue(self.attests(second))
         for number in (0, 1, 2, 4):
             self.assertFalse(self.boots(second, other_acpi_file(number)), number)
@@ -90,7 +90,7 @@ class Guests(GuestTest):
 
     def test_machines_of_hyper_v_differ_only_in_their_uuid(self):
         first = self.template(Guest("web-1", in_pcr_6(uuid_text(1))))
-        second = self.join(Guest("web-2", in_pcr_6(uuid_text(2))))
+        second = self.add_guest(Guest("web-2", in_pcr_6(uuid_text(2))))
         self.assertTrue(self.attests(second))
         for changes in ([in_pcr_6(uuid_text(2), b"code")], [in_pcr_6(uuid_text(2) + b" and code")], [],
                         [in_pcr_6(uuid_text(2)), in_pcr_6(uuid_text(3))]):
@@ -100,7 +100,7 @@ class Guests(GuestTest):
             self.assertFalse(self.boots(guest, in_pcr_6(uuid_text(number)), new_firmware))
         self.assertIn("web-2", self.question("web-1", "--like"))
         self.approve("web-1", "--like")
-        self.assertTrue(self.attests(self.join(Guest("web-3", in_pcr_6(uuid_text(3)), new_firmware))))
+        self.assertTrue(self.attests(self.add_guest(Guest("web-3", in_pcr_6(uuid_text(3)), new_firmware))))
         self.assertEqual(len(self.stack.custos_json("image", "firmware", "web")), 2)
 
     def roll_back(self, guest):
@@ -157,6 +157,35 @@ class Guests(GuestTest):
 class GuestsOfThreeServers(GuestTest):
     NODES = ("n1", "n2", "n3")
 
+    def refusals(self, guest, key):
+        """Returns for each server whether it refuses the key when it is the only one that runs."""
+        s, out = self.stack, []
+        for node in self.NODES:
+            others = [one for one in self.NODES if one != node]
+            for one in others:
+                s.stop(one)
+            out.append(not self.opens(guest.name, key))
+            for one in others:
+                s.start_node(one, ready=False)
+            s.wait_agreed()
+        return out
+
+    def test_all_servers_refuse_what_one_has_refused_and_an_undo_restores_that(self):
+        guest = self.template(Guest("web-1"))
+        key = self.create_key(guest.name)
+        self.copy_tpm(guest, "tpm-web-1/state", "snapshot")
+        self.assertTrue(all(self.comes_back(guest) for _ in range(6)))
+        self.copy_tpm(guest, "snapshot", "tpm-web-1/state")
+        self.assertFalse(self.comes_back(guest))
+        self.stack.wait_agreed()
+        self.assertEqual(self.refusals(guest, key), [True] * 3)
+        self.wait_connected(guest.name)
+        self.approve(guest.name)
+        self.assertTrue(self.opens(guest.name, key))
+        self.custos("undo", self.last_change(), "--yes")
+        self.stack.wait_agreed()
+        self.assertEqual(self.refusals(guest, key), [True] * 3)
+
     def test_a_server_that_was_down_follows_the_approval_of_a_rollback(self):
         s, guest = self.stack, self.template(Guest("web-1"))
         key = self.create_key(guest.name)
@@ -164,16 +193,7 @@ class GuestsOfThreeServers(GuestTest):
             self.copy_tpm(guest, "tpm-web-1/state", snapshot)
             self.assertTrue(self.comes_back(guest) and self.comes_back(guest))
 
-        def is_refused_by_only(node):
-            others = [one for one in self.NODES if one != node]
-            for one in others:
-                s.stop(one)
-            refused = not self.opens(guest.name, key)
-            for one in others:
-                s.start_node(one, ready=False)
-            s.wait_agreed()
-            return refused
-        self.assertEqual([is_refused_by_only(node) for node in self.NODES], [False] * 3)
+        self.assertEqual(self.refusals(guest, key), [False] * 3)
         self.copy_tpm(guest, "early", "tpm-web-1/state")
         s.stop("n3")
         self.assertFalse(self.comes_back(guest))
@@ -185,7 +205,7 @@ class GuestsOfThreeServers(GuestTest):
         for state, is_refused in (("stolen", True), ("approved", False)):
             self.copy_tpm(guest, state, "tpm-web-1/state")
             self.comes_back(guest)
-            self.assertEqual([is_refused_by_only(node) for node in self.NODES], [is_refused] * 3, state)
+            self.assertEqual(self.refusals(guest, key), [is_refused] * 3, state)
 
 
 if __name__ == "__main__":

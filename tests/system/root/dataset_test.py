@@ -25,6 +25,7 @@ BIND, REBIND, RESCUE = (blocks_of(heading, "hosts/zfs.md")[0][1]
 NAME, PROPERTY, OPEN = "tank/guests", "custos:binding", "custos-host open-datasets"
 UNBIND = f"echo a new passphrase | exec custos-host unbind {NAME} --password-file -"
 HOOK = f"{DOCS.parent}/packaging/proxmox/custos-hook 100"
+IMITATION = pathlib.Path(__file__).resolve().with_name("imitated_zfs.py")
 SETTINGS = pathlib.Path("/etc/custos/volumes")
 
 
@@ -66,7 +67,7 @@ class Datasets(HeaderSite):
         for program in ("custos", "custos-host"):
             s.run("ln", "-sf", s.binaries.resolve() / program, "/usr/bin")
         for program in ("zfs", "zpool"):
-            s.run("ln", "-sf", pathlib.Path(__file__).resolve().with_name("imitated_zfs.py"), f"/usr/sbin/{program}")
+            s.run("ln", "-sf", IMITATION, f"/usr/sbin/{program}")
         host = s.hosts[HOST]
         pathlib.Path("/etc/custos/host.toml").write_text(f'socket = "{host["socket"]}"\n', encoding="utf-8")
         cls.environment = {"PATH": "/usr/sbin:/usr/bin", "CUSTOS_HOST_SOCKET": str(host["socket"]),
@@ -83,8 +84,8 @@ class Datasets(HeaderSite):
         (self.recovery_key,) = printed_keys(self.good(self.shell(f"echo a first passphrase | {{ {bind} }}")))
 
     def shell(self, commands):
-        return subprocess.run(["sh", "-ec", commands], stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              check=False, cwd=self.folder, env=self.environment, timeout=100)
+        return subprocess.run(["sh", "-ec", commands], stdin=subprocess.DEVNULL, capture_output=True,
+                              text=True, check=False, cwd=self.folder, env=self.environment, timeout=100)
 
     def opens(self):
         lock()
@@ -157,7 +158,8 @@ class Datasets(HeaderSite):
 
     def test_a_child_that_cannot_be_mounted_holds_back_no_guest(self):
         with zfs_state() as state:
-            state["datasets"].update({f"{NAME}/a": {"guid": "8", "is_partial": True}, f"{NAME}/b": {"guid": "9"}})
+            state["datasets"].update({f"{NAME}/a": {"guid": "8", "is_partial": True},
+                                      f"{NAME}/b": {"guid": "9"}})
         self.opens()
         with zfs_state() as state:
             self.assertTrue(state["datasets"][f"{NAME}/b"]["mounted"])
@@ -199,7 +201,8 @@ class Datasets(HeaderSite):
         (self.folder / "backups").mkdir()
         (self.folder / "secret").write_text("a passphrase for the backup")
         self.stack.custos("backup", "create", "--node", self.stack.nodes["n1"]["url"], "--out",
-                          self.folder / "backups/last.custos-backup", "--passphrase-file", self.folder / "secret")
+                          self.folder / "backups/last.custos-backup",
+                          "--passphrase-file", self.folder / "secret")
         change(key=before["key"], **{PROPERTY: json.dumps({"format": 1, "keys": keys})})
         lock()
         self.good(self.shell(RESCUE))
@@ -208,10 +211,11 @@ class Datasets(HeaderSite):
     def test_a_replacement_is_not_used(self):
         bound = dataset()
         for members, why in (({"key": ""}, "it is not encrypted"), ({"guid": "7"}, "its GUID is 7"),
-                             ({"key": b"another passphrase".hex()}, "does not open with the key from Custos")):
+                             ({"key": b"other words".hex()}, "does not open with the key from Custos")):
             change(**{**bound, **members})
             self.stays_locked(77, why)
-            self.assertEqual((self.finding(), self.shell(f"{HOOK} pre-start").returncode > 0), ("failed", True))
+            self.assertEqual(self.finding(), "failed")
+            self.assertNotEqual(self.shell(f"{HOOK} pre-start").returncode, 0)
         change(loaded=True, mounted=True, keylocation="file:///etc/hostname")
         self.refused(self.shell(OPEN), 77, "does not open")
         self.refused(self.shell(f"{HOOK} pre-start"), 77, "from a file or a URL")
@@ -259,7 +263,8 @@ class Datasets(HeaderSite):
             wait_for("the host attests", lambda: s.agent(HOST, "attest", check=False).returncode == 0)
 
     def test_a_sealed_key_is_replaced_after_it_was_shown(self):
-        self.assertEqual(self.good(self.shell(f"{REBIND.strip()} --recovery-recipient {self.public}")).stdout, "")
+        sealed = self.good(self.shell(f"{REBIND.strip()} --recovery-recipient {self.public}"))
+        self.assertEqual(sealed.stdout, "")
         show = f"custos-host show-recovery-key {NAME} --recipient-key {self.private}"
         shown = printed_keys(self.good(self.shell(show)))
         self.assertEqual(shown, [current_key()])

@@ -52,15 +52,16 @@ def use_key(one, verb, words):
 def call(datasets, verb, *words):
     name = words[-1]
     if verb == "create":
-        datasets[name] = {"guid": str(int.from_bytes(os.urandom(8), "big")), "key": given_key(), "loaded": True,
-                          "mounted": True}
+        datasets[name] = {"guid": str(int.from_bytes(os.urandom(8), "big")), "key": given_key(),
+                          "loaded": True, "mounted": True}
     elif words == ("-a",):
         for other, one in datasets.items():
             one["mounted"] = "unavailable" not in line_of(datasets, other)
     elif name not in datasets:
         raise Refused(f"cannot open '{name}': dataset does not exist")
     elif verb == "list":
-        print("\n".join(line_of(datasets, one) for one in sorted(datasets) if f"{one}/".startswith(f"{name}/")))
+        tree = [one for one in sorted(datasets) if f"{one}/".startswith(f"{name}/")]
+        print("\n".join(line_of(datasets, one) for one in tree))
     elif verb == "get":
         print(datasets[name].get(words[-2], "-" if words[-2] == "cachefile" else ""))
     elif verb == "set":
@@ -69,7 +70,7 @@ def call(datasets, verb, *words):
         datasets[name].pop(words[0], None)
     elif verb in ("load-key", "change-key"):
         use_key(datasets[name], verb, words)
-    elif verb == "mount" and "is_partial" not in datasets[name] and "unavailable" not in line_of(datasets, name):
+    elif verb == "mount" and "is_partial" not in datasets[name]:
         datasets[name]["mounted"] = True
     else:
         raise Refused(f"cannot {verb} '{name}'")

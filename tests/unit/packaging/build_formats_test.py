@@ -132,13 +132,16 @@ class Formats(Folder):
         self.build(self.packages)
         (self.top / "policy.spec").write_text(POLICY_SPEC)
         self.call("rpmbuild", "-bb", f"--define=_rpmdir {self.top}", self.top / "policy.spec")
-        agent, policy = self.packages / "custos-host-1.0-1.x86_64.rpm", self.top / "noarch/policy-1-1.noarch.rpm"
+        agent = self.packages / "custos-host-1.0-1.x86_64.rpm"
+        policy = self.top / "noarch/policy-1-1.noarch.rpm"
         for transactions in ([f"{agent} {policy}"], [agent, policy], [policy, agent]):
             top = tempfile.mkdtemp(dir=self.top)
-            installs = "".join(f"rpm --dbpath {top}/db --nodeps --ignorearch -i {one}\n" for one in transactions)
-            loaded = self.call("unshare", "--mount", "sh", "-ec", f"{IMAGE_BUILD}{installs}cat /etc/modules-loaded",
-                               cwd=top)
-            self.assertIn(b"\n--noreload --install /usr/share/custos/selinux/custos-unit.cil\n", b"\n" + loaded.stdout)
+            script = "".join(f"rpm --dbpath {top}/db --nodeps --ignorearch -i {one} >&2\n"
+                             for one in transactions)
+            loaded = self.call("unshare", "--mount", "sh", "-ec",
+                               f"{IMAGE_BUILD}{script}cat /etc/modules-loaded", cwd=top)
+            self.assertEqual(loaded.stdout,
+                             b"--noreload --install /usr/share/custos/selinux/custos-unit.cil\n")
 
     def test_puts_a_cryptsetup_plug_in_into_the_library_folder_of_each_system(self):
         debian, other = "/usr/lib/aarch64-linux-gnu/cryptsetup/token.so", "/usr/lib64/cryptsetup/token.so"

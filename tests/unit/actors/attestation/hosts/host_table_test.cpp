@@ -31,8 +31,8 @@ host_verdict verdict(bool accepted, std::int64_t when, bool retryable = false,
   return v;
 }
 
-cause cause_of(host_table& t, const tpm::clock_info& c, const approved_rollback* back = nullptr) {
-  const auto seen = t.see_clock("h", ak, c, {.rollback = back}, now);
+cause cause_of(host_table& t, const tpm::clock_info& c, const earliest_state* back = nullptr) {
+  const auto seen = t.see_clock("h", ak, c, {.earliest = back}, now);
   return seen ? cause::none : seen.failure().reason;
 }
 
@@ -45,7 +45,7 @@ TEST(host_table, an_approval_accepts_the_refused_state_once_and_no_older_one) {
   EXPECT_FALSE(t.refused_state_of("h"));
   EXPECT_EQ(cause_of(t, at(1000)), cause::rolled_back) << "a snapshot with its memory";
   EXPECT_EQ(cause_of(t, at(1000, 5)), cause::rolled_back);
-  const auto back = t.refused_state_of("h").value_or(approved_rollback());
+  const auto back = t.refused_state_of("h").value_or(earliest_state());
   for (auto* const node : {&t, &other}) {
     EXPECT_EQ(cause_of(*node, at(2000, 4), &back), cause::rolled_back);
     EXPECT_EQ(cause_of(*node, at(2000, 6), &back), cause::none);

@@ -295,7 +295,7 @@ TEST_F(gate_test, a_token_ends_with_the_boot_it_is_about) {
   EXPECT_EQ(refused_by(g), "") << "another node saw the newer boot";
 }
 
-TEST_F(gate_test, a_node_that_has_seen_later_boots_follows_an_approved_rollback) {
+TEST_F(gate_test, a_node_that_has_seen_later_boots_follows_an_earliest_state) {
   facts.ak_name = bytes(34, 1);
   facts.reset_count = 5;
   facts.issued = now - 100;
@@ -303,9 +303,9 @@ TEST_F(gate_test, a_node_that_has_seen_later_boots_follows_an_approved_rollback)
   gate g([this](std::string_view, std::int64_t) -> result<token_facts> { return facts; }, {},
          [&](const std::string&) { return std::optional(seen); });
   EXPECT_EQ(refused_by(g), "gate-boot");
-  config.boots[facts.host].rollback = approved_rollback{1, facts.ak_name, 6};
+  config.boots[facts.host].earliest = earliest_state{1, facts.ak_name, 6};
   EXPECT_EQ(refused_by(g), "gate-boot") << "a later snapshot was approved";
-  config.boots[facts.host].rollback = approved_rollback{1, facts.ak_name, 5};
+  config.boots[facts.host].earliest = earliest_state{1, facts.ak_name, 5};
   EXPECT_EQ(refused_by(g), "");
   seen.first_seen_in_boot = now - 50;
   EXPECT_EQ(refused_by(g), "gate-boot") << "the token is from before those boots";
