@@ -65,8 +65,9 @@ result<rewrap_item> read_key_to_open(const open_key_arguments& a) {
 result<crypto::secret_bytes> open_dataset_key(const open_key_arguments& a) {
   CUSTOS_TRY(const auto value, zfs::own_property(a.from, protocol::dataset_property));
   CUSTOS_TRY(const auto keys, protocol::read_dataset_binding(value));
-  auto why = make_error(errc::not_found, a.from + " has no key from Custos. Name the dataset that "
-                                                  "was bound, or use the recovery key");
+  auto why = make_error(errc::not_found, a.from + " has no property " + protocol::dataset_property +
+                                             ". If it was bound, use its recovery key, or restore "
+                                             "the site and run `custos key recover`");
   if (keys.empty())
     return why;
   auto with = a.with;
