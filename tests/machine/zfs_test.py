@@ -109,12 +109,14 @@ class Zfs(DataVolume):
         self.recovery_key = re.search(RECOVERY_KEY, shown)[0]
         self.expect("check-boot answers yes", "Yes: this machine will come back" in shown, shown)
         self.expect("plain ZFS accepts the recovery key", self.opens_with(self.recovery_key), shown)
+        import_later = block("A pool on LUKS volumes")
+        hook = block("Add the storage and the hook", "proxmox.md")
         machine.run(f"""echo kept >{NOTE}; zfs create -V 8M {DATASET}/disk
 printf '{PASSPHRASE}' | cryptsetup luksFormat --pbkdf pbkdf2 --pbkdf-force-iterations 1000 /dev/vdc -
 echo '{PASSPHRASE}' | custos-host bind /dev/vdc --password-file -
 cryptsetup open /dev/vdc vault; zpool create vault /dev/mapper/vault; echo vault >/vault/note
 echo "vault UUID=$(cryptsetup luksUUID /dev/vdc) none luks,_netdev" >>/etc/crypttab
-{block("A pool on LUKS volumes")}{block("Add the storage and the hook", "proxmox.md")}{GUESTS}{INTERRUPTING_ZFS}""")
+{import_later}{hook}{GUESTS}{INTERRUPTING_ZFS}""")
         self.reboot()
         self.guests_find("both pools were ready before them")
         cycles = machine.run("journalctl -b -o cat | grep 'ordering cycle' || :")

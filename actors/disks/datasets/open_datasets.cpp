@@ -35,11 +35,13 @@ result<void> open_dataset(const host::agent_address& agent, const known_dataset&
     root::say(known.name + " is unlocked");
     CUSTOS_TRY(tree, verified_tree(known));
   }
-  for (const auto& name : still_to_mount(tree))
-    if (const auto mounted = zfs::mount(name); !mounted && name == known.name)
+  for (const auto& name : still_to_mount(tree)) {
+    auto mounted = zfs::mount(name);
+    if (!mounted && name == known.name)
       return mounted;
-    else if (!mounted) // A child from an unfinished `zfs receive` must not hold back all guests.
+    if (!mounted) // A child from an unfinished `zfs receive` must not hold back all guests.
       root::say("warning: " + mounted.failure().message);
+  }
   return {};
 }
 
