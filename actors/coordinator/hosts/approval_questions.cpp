@@ -192,6 +192,10 @@ async<examined_approval> examine_approval(const cluster_nodes& nodes, std::strin
     });
   }
   out.node = node_keeping_boot(nodes, known, answers);
+  for (const auto& entry : known.entries)
+    if (known.with_boot && entry.node != known.with_boot->node && keeps_waiting_boot(entry))
+      if (const result<member> other = member_named(nodes.all(), entry.node))
+        out.other_nodes.push_back(*other);
   auto asked = out.node ? std::vector<member>(1, *out.node) : nodes.all();
   CUSTOS_CO_TRY(const auto part, co_await ask_for_part(nodes, std::move(asked), path));
   out.is_node_current = part.has_value();

@@ -13,6 +13,7 @@ struct examined_approval {
   /// The node that judged the host last of those that keep its boot, or why there is none.
   result<member> node = make_error(errc::not_found, "no node has seen that host");
   bool is_node_current = false; ///< The node is of a release that reports its part of a question.
+  std::vector<member> other_nodes = {}; ///< The other nodes that keep a waiting boot of the host.
 };
 
 /// Asks all nodes about a host. `query` is passed on to them, and may describe the image of a boot

@@ -160,7 +160,16 @@ async<bj::object> approve_at_node(const call& c, const bj::object& body) {
     warning.append(", so the host gets keys with any.");
     CUSTOS_CO_CHECK(co_await require_consent(c.nodes, std::move(warning)));
   }
-  CUSTOS_CO_TRY(auto out, co_await decide_at_node(c, node, "/approve", bodies));
+  auto decided = co_await decide_at_node(c, node, "/approve", bodies);
+  // A node that is cut off has changed nothing. The bodies name the boot, so another one approves
+  // only the same.
+  for (const auto& other : found.other_nodes) {
+    if (decided || decided.failure().check != "cluster-no-quorum" || !found.is_node_current)
+      break;
+    if (auto again = co_await decide_at_node(c, other, "/approve", bodies))
+      decided = std::move(again);
+  }
+  CUSTOS_CO_TRY(auto out, std::move(decided));
   const auto grants = protocol::encode(grants_of(found.question));
   out.insert(grants.begin(), grants.end());
   co_return out;
