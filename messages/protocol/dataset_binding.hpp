@@ -1,6 +1,6 @@
 #pragma once
-// What `custos-host bind` keeps in a user property of a ZFS dataset (decision 70). Nothing in it is
-// secret, and nothing is trusted. Pure.
+// The format of the user property in which `custos-host bind` stores a ZFS dataset's ciphertexts
+// (decision 70). Its content is neither secret nor trusted. Pure.
 
 #include "messages/error.hpp"
 #include "messages/keys.hpp"

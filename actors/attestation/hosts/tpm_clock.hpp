@@ -14,7 +14,7 @@ struct clock_rules {
   const earliest_state* earliest = nullptr;
 };
 
-/// What a node has seen since it has refused an older state of a TPM.
+/// The events at a node since it first refused an older state of a TPM.
 enum class older_state : std::uint8_t {
   none,
   refused,
