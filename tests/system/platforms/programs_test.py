@@ -20,9 +20,10 @@ LIBRARIES = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64
 VERSIONS_MAX = {"GLIBC": (2, 34), "GCC": (11, 0), "OPENSSL": (3, 0, 0), "CRYPTSETUP": (2, 4)}
 HOST_BYTES_MAX = 30_000_000
 IN_ALL = {"boost1.81", "bzip2", "cli11", "gcc-12", "libzstd", "lz4", "rocksdb", "simdjson", "snappy", "zlib"}
-LINKED = {"custos": IN_ALL | {"libarchive", "yaml-cpp"},
+LINKED = {"custos": IN_ALL | {"libarchive", "xz-utils", "yaml-cpp"},
           "custos-host": IN_ALL | {"actor-framework", "prometheus-cpp"},
-          "custos-node": IN_ALL | {"actor-framework", "jemalloc", "nghttp2", "prometheus-cpp", "protozero"}}
+          "custos-node": IN_ALL | {"actor-framework", "jemalloc", "libarchive", "nghttp2", "prometheus-cpp",
+                                   "protozero", "xz-utils"}}
 
 
 def output_of(*command):
