@@ -113,16 +113,25 @@ result<raft::replica_id> group_replica::add_member(const roster_entry& entry) {
   return id;
 }
 
-result<void> group_replica::remove_member(raft::replica_id id) {
+/// An earlier message proves nothing, because its sender may have stopped since.
+bool group_replica::can_spare(raft::replica_id id, raft::milliseconds asked_at) const {
+  auto others = *log_.log().members();
+  std::erase_if(others, [id](const raft::member& m) { return m.id == id; });
+  const auto answering = std::ranges::count_if(others, [&](const raft::member& m) {
+    const auto heard = heard_at_.find(m.id);
+    return m.role == raft::member_role::voter &&
+           (m.id == log_.self() || (heard != heard_at_.end() && heard->second > asked_at));
+  });
+  return log_.uses_store() || 2 * static_cast<std::size_t>(answering) > raft::voters_of(others);
+}
+
+result<void> group_replica::remove_member(raft::replica_id id, raft::milliseconds asked_at) {
   auto wanted = *log_.log().members();
   std::erase_if(wanted, [id](const raft::member& m) { return m.id == id; });
   // On etcd, a coordinator without a vote can be active, and it may be the last one.
   if (log_.uses_store() && raft::voters_of(wanted) == 0)
     wanted = replica::with_role(std::move(wanted), log_.self(), raft::member_role::voter);
-  const auto answering = std::ranges::count_if(wanted, [this](const raft::member& m) {
-    return m.role == raft::member_role::voter && has_heard(m.id, answers_within_ms);
-  });
-  if (!log_.uses_store() && 2 * static_cast<std::size_t>(answering) <= raft::voters_of(wanted))
+  if (!can_spare(id, asked_at))
     return make_error(errc::invalid_argument,
                       "too few coordinators would answer afterwards. First start or remove the "
                       "ones that do not answer");

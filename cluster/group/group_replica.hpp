@@ -54,7 +54,10 @@ public:
 
   /// Proposes a new standby and returns its id. Only the leader can change the membership.
   result<raft::replica_id> add_member(const roster_entry& entry);
-  result<void> remove_member(raft::replica_id id);
+  /// Returns whether the members that were heard after `asked_at` are a majority without this one.
+  [[nodiscard]] bool can_spare(raft::replica_id id, raft::milliseconds asked_at) const;
+  /// Proposes the removal of a member. Fails unless can_spare() is true.
+  result<void> remove_member(raft::replica_id id, raft::milliseconds asked_at);
   result<void> move_log(bool to_etcd) { return log_.move({to_etcd, false}); }
   /// Begins to move the log out of etcd, from this member's copy if etcd fails.
   result<void> leave_store() { return log_.move({false, log_.uses_store() && log_.trouble()}); }
@@ -67,6 +70,7 @@ public:
   /// Returns the member that both leads and holds the claim, or 0.
   [[nodiscard]] raft::replica_id active_member() const;
   [[nodiscard]] const replicated_log& log() const { return log_; }
+  [[nodiscard]] raft::milliseconds now() const { return clock_(); }
 
 private:
   group_replica(std::shared_ptr<rocksdb::kv_store> store, const replica::stored_replica& found,

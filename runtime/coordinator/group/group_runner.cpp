@@ -234,7 +234,12 @@ result<void> group_runner::await(std::unique_lock<std::mutex>& held,
 }
 
 result<void> group_runner::remove_locked(std::unique_lock<std::mutex>& held, raft::replica_id id) {
-  CUSTOS_CHECK(replica_->remove_member(id));
+  // Members announce themselves twice a second. If too few do, remove_member() says so.
+  constexpr std::chrono::seconds answer_patience{2};
+  const auto asked_at = replica_->now();
+  static_cast<void>(await(
+      held, [&] { return replica_->can_spare(id, asked_at); }, answer_patience));
+  CUSTOS_CHECK(replica_->remove_member(id, asked_at));
   return await(held, [&] { return raft::find_member(replica_->membership(), id) == nullptr; });
 }
 

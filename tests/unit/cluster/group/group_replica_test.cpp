@@ -223,18 +223,33 @@ TEST_P(group_replica_test, hands_over_its_last_changes_without_a_wait_when_it_re
 
 INSTANTIATE_TEST_SUITE_P(on_both_logs, group_replica_test, testing::Bool());
 
+TEST(group_removal, does_not_count_on_a_member_that_has_just_stopped) {
+  simulated_group group(1, false);
+  ASSERT_TRUE(group.wait_for([&] { return group.active() == &group.all.at(1); }));
+  auto& leader = *group.active()->replica;
+  const auto running = std::next(group.all.begin())->first;
+  const auto stopped = group.all.rbegin()->first;
+  group.crash(group.all.at(stopped));
+  group.step(); // Its last frames arrive.
+  const auto asked_at = group.now;
+  ASSERT_TRUE(group.wait_for([&] { return leader.can_spare(stopped, asked_at); }, 1000));
+  EXPECT_FALSE(leader.remove_member(running, asked_at));
+  ASSERT_TRUE(leader.remove_member(stopped, asked_at));
+  EXPECT_TRUE(group.wait_for([&] { return leader.membership().size() == 2; }));
+}
+
 TEST(group_on_etcd, lets_a_standby_remove_the_only_voter) {
   simulated_group group(1, true);
   ASSERT_TRUE(group.wait_for([&] { return group.active() == &group.all.at(1); }));
   auto& [last_id, last] = *group.all.rbegin();
   group.crash(last);
-  ASSERT_TRUE(group.active()->replica->remove_member(last_id));
+  ASSERT_TRUE(group.active()->replica->remove_member(last_id, group.now));
   ASSERT_TRUE(group.wait_for([&] { return raft::voters_of(group.members()) == 1; }));
   ASSERT_TRUE(raft::is_voter(group.members(), 1));
   group.crash(group.all.at(1));
   ASSERT_TRUE(group.wait_for([&] { return group.active() != nullptr; }));
   auto& left = *group.active()->replica;
-  ASSERT_TRUE(left.remove_member(1));
+  ASSERT_TRUE(left.remove_member(1, group.now));
   ASSERT_TRUE(group.wait_for([&] { return left.membership().size() == 1; }));
   EXPECT_EQ(raft::voters_of(left.membership()), 1U);
 }
