@@ -13,6 +13,8 @@
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/member.hpp"
 
+#include <utility>
+
 namespace custos::coordinator {
 
 namespace {
@@ -36,12 +38,6 @@ later<void> publish_findings(const rooms& in) {
   const auto everything = *built_in_privileges(trusted_admin_role);
   auto site = co_await site_overview(in, everything, std::chrono::milliseconds(0));
   in.judged->publish(*std::move(site.findings), in.now());
-}
-
-/// The nodes may have been away when a key was withdrawn, or may have been restored since. The
-/// removal has reported a failure, and the next round tries again.
-later<void> repeat_withdrawals(const rooms& in) {
-  [[maybe_unused]] const auto sent = co_await send_withdrawn_keys(in, in.own->connection_name);
 }
 
 /// The route for the state of a rekey makes the same attempt, and reports a failure.
@@ -97,7 +93,7 @@ void rounds::run() {
   for (const auto& cluster : in_.known->clusters())
     start_on_actor(in_, in_.following.catch_up(cluster.id));
   start_reading(in_, sample_host_states(in_));
-  start_on_actor(in_, repeat_withdrawals(in_));
+  start_on_actor(in_, repeat_withdrawals());
   start_on_actor(in_, follow_key_lists(in_));
   start_reading(in_, follow_rekey(in_));
   if (++count_ % rounds_per_retirement == 0)
@@ -107,6 +103,17 @@ void rounds::run() {
     if (!std::exchange(is_completing_bindings_, true))
       start_on_actor(in_, complete_bindings());
   }
+}
+
+/// The nodes may have been away when a key was withdrawn, or may have been restored since. Every
+/// round tries again, so only the first of a series of failures gets a record.
+later<void> rounds::repeat_withdrawals() {
+  const auto& name = in_.own->connection_name;
+  const auto sent = co_await send_withdrawn_keys(in_, name);
+  if (!std::exchange(has_withdrawal_failed_, !sent) && !sent)
+    in_.audit(
+        audit_record{"coordinator", "", "custos:Coordinators.repeatWithdrawal", name, "", ""}.ended(
+            sent));
 }
 
 later<void> rounds::complete_bindings() {

@@ -48,11 +48,13 @@ public:
   void run();
 
 private:
+  later<void> repeat_withdrawals();
   later<void> complete_bindings();
 
   const rooms& in_;
   unsigned count_ = 0;
   std::int64_t bindings_completed_at_;
+  bool has_withdrawal_failed_ = false;
   bool is_completing_bindings_ = false;
   std::map<std::string, std::set<std::string>> hosts_with_all_keys_; ///< By cluster.
 };

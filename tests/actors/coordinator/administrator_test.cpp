@@ -1,6 +1,9 @@
 // Who may call with a certificate: given, listed and taken away at coordinator and nodes.
 
+#include "actors/coordinator/rounds.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
+
+#include <algorithm>
 
 namespace custos::test {
 
@@ -140,6 +143,25 @@ TEST_F(administrator_test, tell_nodes_who_asked) {
   ASSERT_EQ(details.members.size(), 2U);
   EXPECT_EQ(details.members.front().to, "auditor");
   EXPECT_EQ(details.members.back().member, "key_id");
+}
+
+TEST_F(administrator_test, a_withdrawal_that_cannot_be_repeated_gets_one_record_per_outage) {
+  withdrawal ended;
+  ended.name = api->context().own->connection_name;
+  ended.keys = {std::string(64, 'a')};
+  ASSERT_TRUE(certified->withdraw(ended));
+  coordinator::rounds periodic(api->context());
+  const auto records_after_round = [&](bool are_nodes_away) {
+    for (const auto& id : nodes())
+      at(id).away = are_nodes_away;
+    periodic.run();
+    run();
+    return std::ranges::count(audit, "custos:Coordinators.repeatWithdrawal", &audit_record::action);
+  };
+  EXPECT_EQ(records_after_round(true), 1);
+  EXPECT_EQ(records_after_round(true), 1);
+  EXPECT_EQ(records_after_round(false), 1);
+  EXPECT_EQ(records_after_round(true), 2);
 }
 
 } // namespace custos::test
