@@ -8,8 +8,34 @@
 #include "messages/protocol/earlier/certificate_successor.hpp"
 
 #include <boost/json.hpp>
+#include <memory>
+#include <mutex>
 
 namespace custos::gateway {
+
+namespace {
+
+/// Anybody may ask for the undated copy of the CA, so it is signed only once. It is thread-safe.
+class undated_authority {
+public:
+  result<std::string> pem(const node_ports& ports) {
+    const std::lock_guard guard(mutex_);
+    if (pem_.empty()) {
+      auto ca = ports.anchors.front();
+      if (!crypto::is_undated(ca)) {
+        CUSTOS_TRY(ca, ports.keys->undated_copy(ca));
+      }
+      pem_ = ca.pem();
+    }
+    return pem_;
+  }
+
+private:
+  std::mutex mutex_;
+  std::string pem_;
+};
+
+} // namespace
 
 /// The caller needs no proof: the successor is useless without the private key.
 result<http::response> node_api::issue_successor(const routed_request& r) const {
@@ -38,12 +64,10 @@ void node_api::add_dated_certificate_routes() {
       [this](const routed_request& r) { return issue_successor(r); });
   add("GET", "/cluster/v1/ca-undated.pem", access::open,
       "The cluster's CA with the same key and name, but without an expiry date",
-      [this](const routed_request&) -> result<http::response> {
-        auto ca = ports_.anchors.front();
-        if (!crypto::is_undated(ca)) {
-          CUSTOS_TRY(ca, ports_.keys->undated_copy(ca));
-        }
-        auto answer = text_answer(ca.pem());
+      [this, kept = std::make_shared<undated_authority>()](
+          const routed_request&) -> result<http::response> {
+        CUSTOS_TRY(auto pem, kept->pem(ports_));
+        auto answer = text_answer(std::move(pem));
         answer.content_type = "application/x-pem-file";
         return answer;
       });

@@ -65,6 +65,7 @@ struct fake_services {
   fake_port<config_command, config_applied> commands;
   fake_port<get_config_object, config_document> objects;
   std::vector<written_object> written;
+  int undated_copies = 0;
   fake_port<list_config_objects, config_documents> lists;
   fake_port<get_config_status, config_status> config_statuses;
   fake_port<explain_host, json_document> explanations;
@@ -156,6 +157,7 @@ struct fake_keys : key_holder {
     co_return std::string("PEM");
   }
   result<crypto::certificate> undated_copy(const crypto::certificate& issued) override {
+    ++services.undated_copies;
     return issued;
   }
   fake_services& services;
@@ -1718,6 +1720,12 @@ TEST_F(node_api_test, publishes_what_relying_parties_need) {
   EXPECT_EQ(send("HEAD", "/cluster/v1/ca.pem").status, 200U);
   const auto api_document = json_of(send("GET", "/openapi.json"));
   EXPECT_TRUE(api_document.at("paths").as_object().contains("/attestation/v1/tokens"));
+}
+
+TEST_F(node_api_test, signs_the_undated_copy_of_its_ca_only_once) {
+  for (int i = 0; i < 3; ++i)
+    EXPECT_EQ(send("GET", "/cluster/v1/ca-undated.pem").body, made().ca.pem());
+  EXPECT_EQ(services.undated_copies, 1);
 }
 
 } // namespace custos::gateway
