@@ -202,9 +202,7 @@ gateway::node_ports node_process::ports() {
   p.is_behind = [this] { return cluster->is_behind(); };
   p.has_leader = [this] { return cluster->leader_known(); };
   p.disk_free = [this] { return free_share_of(options.data_dir); };
-  p.local_certificates = [this] {
-    return etcd_certificate_ends(options.etcd, first_identity.name);
-  };
+  p.local_certificates = watch_etcd_certificates(options.etcd, first_identity.name);
   p.last_backup = [this] { return backed_up->at(); };
   p.not_in_backup = [this] { return in_backup->lacking(*config->load()); };
   p.unreported_night = [this] { return backed_up->unreported_night(); };
