@@ -70,7 +70,7 @@ http::response member_double::answer(const proxied_call& c) {
   auto r = first_answer(c);
   changes += r.status < 300 ? 1 : 0;
   for (auto* const node : cluster)
-    if (r.status != 503)
+    if (r.status < 500) // The trouble of one node does not reach the replicated log.
       node->operations[id->second] = r;
   return r;
 }

@@ -47,6 +47,19 @@ TEST_F(host_binding_test, of_another_tpm_is_refused_and_no_matter_of_privileges)
   EXPECT_EQ(object_of(refused).at("custos_check"), "host-binding");
 }
 
+TEST_F(host_binding_test, spares_a_strict_site_the_question_about_an_unknown_tpm) {
+  for (const auto& id : nodes())
+    at(id).objects["settings/settings"] = R"({"open_enrolment":false,"strict_changes":true})";
+  const std::string members = "/custos/v1/clusters/prod/members";
+  const auto host = bj::serialize(bj::object{
+      {"id", "web-1"}, {"url", "https://web-1"}, {"certificate", certificates().stranger.pem()}});
+  EXPECT_THAT(message_of(send("POST", members, host)), HasSubstr("knows no TPM of web-1"));
+  EXPECT_FALSE(known->find_member("prod", "web-1"));
+  ASSERT_EQ(send("PUT", web, ek).status, 200U);
+  const auto added = send("POST", members, host);
+  EXPECT_EQ(added.status, 201U) << added.body;
+}
+
 TEST_F(host_binding_test, only_by_those_who_manage_hosts_and_only_to_a_digest) {
   EXPECT_EQ(send("PUT", web, ek, {}, certificates().auditor).status, 403U);
   const auto short_one = R"({"ek_spki_sha256":"aa"})";

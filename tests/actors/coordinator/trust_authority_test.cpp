@@ -102,6 +102,14 @@ TEST_F(trust_authority_test, sends_what_it_has_seen_to_whichever_node_it_asks) {
   }
 }
 
+TEST_F(trust_authority_test, writes_through_the_next_node_when_the_disk_of_the_first_is_full) {
+  at("n1").instead["PUT /config/v1/tpm-cas/vendor"] =
+      http::problem(make_error(errc::storage_failure, "disk full"));
+  const auto a = send("POST", cas, ca_spec);
+  EXPECT_EQ(a.status, 201U) << a.body;
+  EXPECT_TRUE(at("n2").objects.contains("tpm-cas/vendor"));
+}
+
 TEST_F(trust_authority_test, replaces_nothing_that_is_there) {
   for (const auto& id : nodes())
     at(id).objects["tpm-cas/vendor"] = R"({"certificates":["OLD"]})";
