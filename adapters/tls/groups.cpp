@@ -51,7 +51,8 @@ result<void> choose_groups(const std::string& groups) {
     if (!tried || SSL_CTX_set1_groups_list(tried.get(), groups.c_str()) != 1) {
       ERR_clear_error();
       return make_error(errc::invalid_argument,
-                        "expected groups that OpenSSL knows, each once, as in X25519:P-256");
+                        "expected groups that OpenSSL knows, each once, as in " +
+                            fast_groups(false));
     }
   }
   chosen_groups() = groups;
@@ -69,6 +70,16 @@ std::string slow_group_of_system() {
   ERR_clear_error();
   // Later versions of OpenSSL begin with X25519MLKEM768.
   return group.starts_with("X25519") || group == "prime256v1" ? "" : group;
+}
+
+std::string fast_groups(bool for_fips) {
+  const char* const hybrid = for_fips ? "SecP256r1MLKEM768:P-256" : "X25519MLKEM768:X25519:P-256";
+  const auto tried = bare_client_context();
+  const bool known = tried && SSL_CTX_set1_groups_list(tried.get(), hybrid) == 1;
+  ERR_clear_error();
+  if (known)
+    return hybrid;
+  return for_fips ? "P-256" : "X25519:P-256";
 }
 
 } // namespace custos::tls

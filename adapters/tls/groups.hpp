@@ -21,4 +21,7 @@ result<void> choose_groups(const std::string& groups);
 /// several times as long as with X25519: "secp384r1". Otherwise empty.
 std::string slow_group_of_system();
 
+/// Returns fast groups for choose_groups(), beginning with a post-quantum one if OpenSSL has it.
+std::string fast_groups(bool for_fips);
+
 } // namespace custos::tls

@@ -25,14 +25,14 @@ namespace {
 constexpr std::size_t inline_verifiers_per_thread = 4;
 
 void warn_of_slow_handshakes() {
-  const std::string fast = crypto::fips_provider_active() ? "P-256" : "X25519:P-256";
+  const std::string fast = tls::fast_groups(crypto::fips_provider_active());
   if (const auto group = tls::slow_group_of_system(); !group.empty())
     log_warning(
         "node.slow_tls_group",
         {{"group", group},
          {"detail", "the system's OpenSSL settings prefer a group with which connections "
                     "cost several times as much; if your rules allow it, set tls-groups = \"" +
-                        fast + "\" on nodes, coordinators and hosts"}});
+                        fast + "\" on this server, and review it when OpenSSL is upgraded"}});
 }
 
 } // namespace

@@ -17,8 +17,9 @@ inline void add_tls_groups(CLI::App& app, const std::string& environment_name) {
            if (const auto chosen = tls::choose_groups(groups); !chosen)
              throw CLI::ValidationError(name, chosen.failure().message);
          },
-         "Groups for the key exchange of TLS, the preferred one first, as in X25519:P-256; empty: "
-         "those of the system's OpenSSL settings")
+         "Groups for the key exchange of TLS, with colons between them and the preferred one "
+         "first; empty: those of the system's OpenSSL settings, which are post-quantum on "
+         "Debian 13")
       ->envname(environment_name)
       ->run_callback_for_default(); // --print-config then shows it without a value, too
 }
