@@ -202,6 +202,26 @@ private:
   bool has_task_ = false;
 };
 
+/// Describes the rows of one route. A caller needs any one of a row's privileges.
+bj::array described_rows(const std::vector<const operation*>& rows) {
+  bj::array out;
+  for (const auto* const one : rows) {
+    bj::array any_of;
+    if (one->needed.how == requirement::kind::privileged)
+      any_of.emplace_back(to_string(one->needed.what));
+    if (one->needed.admits_operators)
+      any_of.emplace_back(to_string(privilege::approve_hosts));
+    bj::object described;
+    described["action"] = one->action;
+    described["dry_run"] = one->is_dry_run;
+    described["open"] = one->needed.how == requirement::kind::nothing;
+    described["privileges"] = std::move(any_of);
+    described["summary"] = one->summary;
+    out.emplace_back(std::move(described));
+  }
+  return out;
+}
+
 } // namespace
 
 std::string openapi_document(const gateway::router& routes, std::string_view contract,
@@ -217,6 +237,9 @@ std::string openapi_document(const gateway::router& routes, std::string_view con
                                   : nullptr;
       if (own != nullptr && own->changes() && own->action.empty())
         about.as_object()["x-custos-audit-action"] = own->name;
+      if (table != nullptr)
+        about.as_object()["x-custos-variants"] =
+            described_rows(table->rows_of(boost::to_upper_copy(std::string(method)), path));
       served operations(known);
       bool any = false;
       for (const auto& one : known.at("operations").as_array()) {

@@ -117,6 +117,16 @@ const operation* operations::find(std::string_view method, std::string_view patt
   return plain;
 }
 
+std::vector<const operation*> operations::rows_of(std::string_view method,
+                                                  std::string_view pattern) const {
+  std::vector<const operation*> out;
+  for (const auto& g : groups_)
+    for (const auto& one : g)
+      if (one->method == method && "/api" + one->path == pattern)
+        out.push_back(one.get());
+  return out;
+}
+
 gateway::router operations::router() const {
   gateway::router out;
   for (const auto& g : groups_)

@@ -98,6 +98,9 @@ public:
   /// Those of one method and path ("/api/..."); null: there is none.
   [[nodiscard]] const operation* find(std::string_view method, std::string_view pattern,
                                       std::string_view action) const;
+  /// Returns every row of one method and path ("/api/..."), including actions and dry runs.
+  [[nodiscard]] std::vector<const operation*> rows_of(std::string_view method,
+                                                      std::string_view pattern) const;
   /// All of them, for matching and description; their handlers are not among it.
   [[nodiscard]] gateway::router router() const;
 

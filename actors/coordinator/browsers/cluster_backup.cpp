@@ -62,7 +62,7 @@ async<reply> relay_cluster_backup(const rooms& in, call& c,
 void add_cluster_backup_operations(operations& to, const rooms& in) {
   to.act({"POST", "/custos/v1/trust-authority-clusters/{cluster}/backup", "cluster.backup",
           privilege::back_up,
-          "A backup of the cluster, which a node seals for the given public key; also needs "
+          "Returns a backup of the cluster, encrypted to the given public key; also needs "
           "Custos.ManageUsers"},
          gateway::read_backup_recipient, [&in](call& c, const gateway::backup_recipient& whose) {
            return relay_cluster_backup(in, c, whose);

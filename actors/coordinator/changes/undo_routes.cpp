@@ -320,7 +320,7 @@ async<reply> list_changes(const rooms& in, const call& c) {
 void add_undo_operations(operations& to, const rooms& in) {
   const std::string changes = "/custos/v1/changes";
   to.consult({"GET", changes, "", any_caller,
-              "The newest numbered changes; other people's need the right to read the audit log"},
+              "Lists the newest numbered changes; those of other people need Custos.ReadAudit"},
              [&in](call& c) { return list_changes(in, c); });
   to.consult({"GET", changes + "/{number}/undo", "", privilege::read_inventory,
               "The effect that reversing a change would have"},

@@ -186,7 +186,7 @@ void add_configuration_operations(operations& to, const rooms&) {
     const std::string name(to_string(kind));
     to.read(
         {"GET", configuration_path + name, configuration_service + ".list", reads,
-         "All " + name + ", as they are stored; nothing sealed; ?after=NAME&limit=N for a page"},
+         "All " + name + " as they are stored, without sealed secrets, in pages"},
         [](call& c) { return gateway::page_query_of(c.request); },
         [kind](call& c, const std::optional<gateway::page_query>& page) {
           return page ? read_page(c.nodes, kind, *page) : read_whole(c.nodes, kind);
@@ -199,7 +199,7 @@ void add_configuration_operations(operations& to, const rooms&) {
     const std::string name(to_string(kind));
     add_list(kind, reads);
     to.change({"PUT", configuration_path + name + "/{name}", configuration_service + ".put", writes,
-               "Writes one whole, on every node, whether it is there or not"},
+               "Creates or replaces the object on every node"},
               object_of, [kind = kind](call& c, const bj::object& given) -> async<reply> {
                 auto document = given;
                 CUSTOS_CO_CHECK(
@@ -212,7 +212,7 @@ void add_configuration_operations(operations& to, const rooms&) {
                 co_return reply();
               });
     to.change({"DELETE", configuration_path + name + "/{name}", configuration_service + ".delete",
-               writes, "Removes one from every node"},
+               writes, "Removes the object from every node"},
               [name](call& c) { return c.nodes.erase(name, c.at("name")); });
   }
 }

@@ -60,7 +60,7 @@ void add_audit_copy_operations(operations& to, const rooms& in, const std::strin
             co_return reply::json(std::move(list));
           });
   to.read({"GET", copies + "/{log}/{copy}/records", "", p::read_audit,
-           "Records of one copy, as the node that keeps it answers"},
+           "Records from one copy of an audit log"},
           audit_query_of, [&in](call& c, const audit::record_query& query) -> async<reply> {
             CUSTOS_CO_TRY(auto node, member_named(c.nodes.all(), c.at("member")));
             CUSTOS_CO_TRY(const auto path, path_of_copy(c.at("log"), c.at("copy")));
@@ -78,7 +78,7 @@ void add_audit_operations(operations& to, const rooms& in) {
   add_history_operations(to, in);
   add_report_operations(to, in);
   to.read({"GET", "/custos/v1/audit/records", "", p::read_audit,
-           "Records of the audit log: after, limit, actor, action, outcome, since, until"},
+           "Records from this server's audit log, in pages"},
           audit_query_of, [&in](call&, const audit::record_query& query) -> async<reply> {
             CUSTOS_CO_TRY(auto page, co_await own_audit_records(in, query));
             co_return reply::json(std::move(page));
@@ -91,8 +91,7 @@ void add_audit_operations(operations& to, const rooms& in) {
           });
   const std::string nodes = "/custos/v1/trust-authority-clusters/{cluster}/audit";
   to.read(
-      {"GET", nodes + "/records", "", p::read_audit,
-       "Records of every node's audit log, each from its own beginning; parameters as of one log"},
+      {"GET", nodes + "/records", "", p::read_audit, "Records from the audit log of every node"},
       audit_query_of, [](call& c, const audit::record_query& query) -> async<reply> {
         bj::array pages;
         for (const auto& o : co_await c.nodes.ask_all(call_for(query)))
@@ -100,7 +99,7 @@ void add_audit_operations(operations& to, const rooms& in) {
         co_return bj::object{{"nodes", std::move(pages)}};
       });
   to.read({"GET", nodes + "/members/{member}/records", "", p::read_audit,
-           "Records of one node's audit log, as that node answers"},
+           "Records from the audit log of one node"},
           audit_query_of, [&in](call& c, const audit::record_query& query) -> async<reply> {
             CUSTOS_CO_TRY(auto node, member_named(c.nodes.all(), c.at("member")));
             CUSTOS_CO_TRY(auto page, co_await in.calls.any(nullptr, std::vector<member>(1, node),
@@ -109,22 +108,20 @@ void add_audit_operations(operations& to, const rooms& in) {
             co_return reply::json(std::move(page));
           });
   add_audit_copy_operations(to, in, nodes + "/members/{member}/copies");
-  to.read(
-      {"GET", "/custos/v1/events", "", p::read_audit,
-       "What happens, as server-sent events; Last-Event-ID goes on behind it, follow=false ends "
-       "with what is kept"},
-      [&in](call& c) -> async<reply> {
-        const auto given = c.request.query.find("follow");
-        const bool follow = given == c.request.query.end() || given->second == "true";
-        if (!follow && given->second != "false")
-          co_return field_error(errc::invalid_argument, "follow", "expected true or false");
-        const auto access =
-            std::make_shared<stream_access>(c.request, p::read_audit, in.anchors, in.access);
-        const auto has_access = [access, now = in.now] { return access->holds(now()); };
-        const auto last_id = c.request.header_value("Last-Event-ID");
-        CUSTOS_CO_TRY(auto stream, in.events->hub().read(last_id, follow, has_access));
-        co_return reply(std::move(stream));
-      });
+  to.read({"GET", "/custos/v1/events", "", p::read_audit,
+           "Streams the site's events as server-sent events"},
+          [&in](call& c) -> async<reply> {
+            const auto given = c.request.query.find("follow");
+            const bool follow = given == c.request.query.end() || given->second == "true";
+            if (!follow && given->second != "false")
+              co_return field_error(errc::invalid_argument, "follow", "expected true or false");
+            const auto access =
+                std::make_shared<stream_access>(c.request, p::read_audit, in.anchors, in.access);
+            const auto has_access = [access, now = in.now] { return access->holds(now()); };
+            const auto last_id = c.request.header_value("Last-Event-ID");
+            CUSTOS_CO_TRY(auto stream, in.events->hub().read(last_id, follow, has_access));
+            co_return reply(std::move(stream));
+          });
 }
 
 } // namespace custos::coordinator

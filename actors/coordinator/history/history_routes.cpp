@@ -56,8 +56,7 @@ async<reply> show_history(const rooms& in, const call& c, key_releases& releases
 void add_history_operations(operations& to, const rooms& in) {
   to.read(
       {"GET", "/custos/v1/audit/site", "", privilege::read_audit,
-       "The audit logs of all nodes and coordinators in sentences, newest first: limit, cursor, "
-       "host, actor, action, outcome, search, changes, since, until"},
+       "The audit logs of all nodes and coordinators as sentences, newest first, in pages"},
       [](call& c) { return audit::site_query_of(c.request.query); },
       [&in](call& c, const audit::site_query& wanted) { return show_site_log(in, c, wanted); });
   to.read({"GET", "/custos/v1/history", "", privilege::read_audit,

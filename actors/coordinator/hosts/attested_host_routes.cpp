@@ -208,8 +208,7 @@ result<quarantine_request> quarantined_of(std::string_view body) {
 
 void add_attested_host_operations(operations& to, const rooms& in) {
   const auto hosts = attestation_path + "/hosts";
-  to.read({"GET", hosts, "", p::read_trusted_hosts,
-           "The last verdict on every host, of the node that judged it last; ?after=ID&limit=N"},
+  to.read({"GET", hosts, "", p::read_trusted_hosts, "The latest verdict on each host, in pages"},
           host_page_of, [&in](call& c, const host_page_query& page) -> async<reply> {
             CUSTOS_CO_TRY(const auto seen, co_await judged_hosts(c.nodes, page.limit, page.after));
             auto out = protocol::encode(seen);
@@ -224,7 +223,7 @@ void add_attested_host_operations(operations& to, const rooms& in) {
            "The host's last boot, compared with every image"},
           [](call& c) { return newest_of(c, "/explain"); });
   to.act({"POST", attestation_path + "/simulate", "", p::configure_host_metadata,
-          "Judges the last evidence of all hosts as if these changes had been made"},
+          "Appraises the latest evidence of all hosts as if the given changes had been made"},
          [](call& c) -> async<reply> {
            CUSTOS_CO_TRY(
                const auto said,
@@ -232,11 +231,11 @@ void add_attested_host_operations(operations& to, const rooms& in) {
            co_return merged_simulation(said);
          });
   to.change({"DELETE", hosts + "/{host}", "custos:Hosts.forget", p::manage_trusted_hosts,
-             "Forgets a host on every node, so that it may be bound anew"},
+             "Forgets a host on every node, so that it can be bound again"},
             [&in](call& c) { return forget_tpm(in, c); });
   add_approval_operations(to, in, hosts + "/{host}");
   to.change({"PUT", hosts + "/{host}/binding", "custos:Hosts.bind", p::manage_trusted_hosts,
-             R"({"ek_spki_sha256": HEX}: only the TPM with this endorsement key is that host)"},
+             "Binds the host to the TPM whose endorsement key has the digest `ek_spki_sha256`"},
             binding_of, [&in](call& c, const std::string& binding) -> async<reply> {
               // Never over what is there, which may say more: an attestation key, or quarantine.
               const auto host = c.at("host");
@@ -247,7 +246,8 @@ void add_attested_host_operations(operations& to, const rooms& in) {
   to.change(
       {"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine",
        or_operator(p::manage_trusted_hosts),
-       R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
+       "Starts or ends a quarantine, as `quarantined` specifies; a quarantined host gets no tokens "
+       "or keys"},
       quarantined_of, [&in](call& c, const quarantine_request& wanted) -> async<reply> {
         const protocol::host_decision decision{c.principal, in.now(), wanted.reason.value_or("")};
         CUSTOS_CO_TRY(const auto done,

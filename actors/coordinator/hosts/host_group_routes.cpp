@@ -112,7 +112,7 @@ result<void> change_group(cluster::editable<host_group>& group, const group_chan
 
 void add_host_group_operations(operations& to, const rooms&) {
   to.read({"GET", host_groups_path, host_groups_service + ".list", p::read_kms_trust,
-           "All host groups, with health: do the nodes agree"},
+           "Lists the host groups, and whether the nodes agree on them"},
           [](call& c) { return read_shown(c.nodes, "host-groups"); });
   to.read({"GET", host_groups_path + "/{name}", host_groups_service + ".get", p::read_kms_trust,
            "One host group"},
@@ -124,7 +124,7 @@ void add_host_group_operations(operations& to, const rooms&) {
             });
   to.change({"PATCH", host_groups_path + "/{name}", host_groups_service + ".update",
              p::manage_kms_trust,
-             "Changes who is in a host group, on every node; counts from the next call of a host"},
+             "Changes the members of a host group, with effect from each host's next request"},
             read_change, [](call& c, const group_change& change) {
               return edit_stored<host_group>(c.nodes, c.at("name"), [&change](auto& group) {
                 return change_group(group, change);

@@ -315,7 +315,7 @@ result<member> joined_host(const rooms& in, const call& c) {
 void add_host_join_operations(operations& to, const rooms& in) {
   // No tasks: these answers hold a secret, or their callers are unknown until they are judged.
   to.act({"POST", hosts, "custos:Hosts.join", judges_callers,
-          "A host joins; judged by the secret of its token", 201},
+          "Adds a host, which authenticates with its join token", 201},
          [&in](call& c) { return join(in, c); });
   to.act({"POST", hosts + "/{host}/tpm-challenge", "custos:Hosts.challengeTpm", judges_callers,
           "Returns a challenge with which a joining host proves its TPM; changes nothing", 201},
@@ -325,7 +325,7 @@ void add_host_join_operations(operations& to, const rooms& in) {
          });
   to.act(
       {"POST", hosts + "/{host}/configuration", "custos:Hosts.configure", judges_callers,
-       "Configures the host that asks; judged by its certificate", 201},
+       "Configures the calling host, which authenticates with its certificate", 201},
       [&in](call& c) { return joined_host(in, c); },
       [&in](call& c, const member& host) -> async<reply> {
         c.about.actor = "host:" + host.id;

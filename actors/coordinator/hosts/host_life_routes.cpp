@@ -310,14 +310,14 @@ async<reply> rename_member(const rooms& in, call& c, const std::string& to,
 void add_host_life_operations(operations& to, const rooms& in) {
   to.change({"POST", judged_host + "/replace-tpm", "custos:Hosts.replaceTpm",
              p::manage_trusted_hosts,
-             "Lets a host attest; if it is refused for another TPM than before, binds it to that",
+             "Makes a host attest, and binds it to its new TPM if it is refused because the TPM "
+             "has changed",
              200, false},
             [&in](call& c) { return replace_tpm(in, c); });
   to.change(
       {"POST", "/custos/v1/clusters/{cluster}/members/{member}/rename", "custos:Hosts.rename",
        p::manage_inventory,
-       R"({"id": ID}: a host keeps its services, groups, TPM and accepted boots under it)", 200,
-       false},
+       "Renames a host to `id`; it keeps its services, groups, TPM and accepted boots", 200, false},
       [&in](call& c) -> result<std::string> {
         CUSTOS_CHECK(in.known->cluster(c.at("cluster"), cluster_type::trusted));
         return new_id_of(c.request.body);
@@ -325,7 +325,8 @@ void add_host_life_operations(operations& to, const rooms& in) {
       [&in](call& c, const std::string& id) { return rename_member(in, c, id); });
   to.read({"GET",
            "/custos/v1/trust-authority-clusters/{cluster}/kms/providers/{provider}/hosts/{host}",
-           "", p::read_kms_trust, "Whether a host gets keys of a provider, and why not"},
+           "", p::read_kms_trust,
+           "Whether a host can get keys from a provider, with the reason if it cannot"},
           [&in](call& c) { return judge_access(in, c); });
 }
 

@@ -315,20 +315,20 @@ void add_join_token_operations(operations& to, const rooms& in) {
   const std::string tokens = "/custos/v1/join-tokens";
   // These are no tasks, because a task would store the secret.
   to.act({"POST", "/custos/v1/clusters/{cluster}/join-tokens", "custos:HostTokens.create",
-          privilege::manage_inventory, "A token with which hosts join the trusted cluster", 201},
+          privilege::manage_inventory, "Creates a token with which hosts join the trusted cluster",
+          201},
          [&in](call& c) { return make_host_token(in, c); });
   to.act({"POST", "/custos/v1/login-tokens", "custos:LoginTokens.create", privilege::manage_users,
-          "A token for `custos login`, with the role administrator, operator or auditor", 201},
+          "Creates a login token with the role administrator, operator or auditor", 201},
          read_login_token_request, [&in](call& c, const login_token_request& asked) {
            return make_login_token(in, c, asked);
          });
   to.act({"POST", "/custos/v1/logins", "custos:Administrators.logIn", judges_callers,
-          "Issues the certificate of a new administrator; judged by the secret of a token", 201},
+          "Issues a person's certificate in exchange for a login token", 201},
          [&in](call& c) { return log_in_with_token(in, c); });
-  to.consult(
-      {"GET", tokens, "", privilege::read_inventory,
-       "The tokens for nodes, hosts and administrators that have not expired, without secrets"},
-      [&in](call& c) { return list_tokens(in, c); });
+  to.consult({"GET", tokens, "", privilege::read_inventory,
+              "Lists the unexpired tokens for nodes, hosts and people, without their secrets"},
+             [&in](call& c) { return list_tokens(in, c); });
   to.act({"DELETE", tokens + "/{token}", "custos:JoinTokens.delete", privilege::manage_inventory,
           "Revokes a token; hosts and administrators that have used it keep their access"},
          [&in](call& c) { return revoke_token(in, c); });

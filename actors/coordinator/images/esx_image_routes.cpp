@@ -101,7 +101,7 @@ result<image_filter> image_filter_of(const call& c) {
 
 void add_esx_image_operations(operations& to, const rooms& in) {
   to.read({"GET", esx_images_path, esx_images_service + ".list", p::retrieve_host_metadata,
-           "All base images, with health: do the nodes agree"},
+           "Lists the ESXi base images, and whether the nodes agree on them"},
           image_filter_of, [](call& c, const image_filter& wanted) -> async<reply> {
             CUSTOS_CO_TRY(const auto seen, co_await c.nodes.read_all("base-images"));
             bj::array out;
@@ -130,7 +130,7 @@ void add_esx_image_operations(operations& to, const rooms& in) {
   to.change(
       {"POST", esx_images_path + "?action=import-from-imgdb",
        esx_images_service + ".import_from_imgdb", p::configure_host_metadata,
-       "Adds the base image of a file to every node", 201},
+       "Imports an ESXi base image from a file, on every node", 201},
       [&in](std::string_view body) { return imported(in, body); },
       [](call& c, const image_document& image) {
         return created(c.nodes, "base-images", image.name, image.document);

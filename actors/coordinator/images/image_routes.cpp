@@ -259,22 +259,21 @@ async<seen_image> read_image(const cluster_nodes& nodes, std::string name, const
 }
 
 void add_image_operations(operations& to, const rooms& in) {
-  to.read(
-      {"GET", linux_images_path, linux_images_service + ".list", p::retrieve_host_metadata,
-       "All base images, with health: do the nodes agree; and when a host last attested with it"},
-      [](call& c) -> async<reply> {
-        CUSTOS_CO_TRY(const auto seen, co_await c.nodes.read_all("base-images"));
-        const auto times = co_await last_attested(c.nodes);
-        bj::array list;
-        for (const auto& one : seen.objects) {
-          auto row = image_summary(one.name, stored_object(one.document));
-          row["health"] = health_of(one.details);
-          if (const auto t = times.find(one.name); t != times.end())
-            row["last_attested_time"] = timestamp(t->second);
-          list.push_back(std::move(row));
-        }
-        co_return list;
-      });
+  to.read({"GET", linux_images_path, linux_images_service + ".list", p::retrieve_host_metadata,
+           "Lists the images, whether the nodes agree on them, and when each was last used"},
+          [](call& c) -> async<reply> {
+            CUSTOS_CO_TRY(const auto seen, co_await c.nodes.read_all("base-images"));
+            const auto times = co_await last_attested(c.nodes);
+            bj::array list;
+            for (const auto& one : seen.objects) {
+              auto row = image_summary(one.name, stored_object(one.document));
+              row["health"] = health_of(one.details);
+              if (const auto t = times.find(one.name); t != times.end())
+                row["last_attested_time"] = timestamp(t->second);
+              list.push_back(std::move(row));
+            }
+            co_return list;
+          });
   to.read({"GET", linux_images_path + "/{name}", linux_images_service + ".get",
            p::retrieve_host_metadata,
            "One base image; with ?parts=true, also its settings, signers and revocation lists"},
@@ -295,17 +294,18 @@ void add_image_operations(operations& to, const rooms& in) {
   to.change(
       {"POST", linux_images_path + "?action=import", linux_images_service + ".import",
        p::configure_host_metadata,
-       "Adds a version of a base image to every node, beside those that are there"},
+       "Adds a version of an image on every node, and keeps the existing versions"},
       [&in](std::string_view body) { return in.read_image(as_bytes(body)); },
       [](call& c, const image_document& image) { return import_version(c, image, false); });
   to.read(
       {"POST", linux_images_path + "?action=import&dry_run=true", "", p::configure_host_metadata,
-       "Tells what would be stored, for a simulation, and changes nothing"},
+       "Returns what the import would store, and changes nothing"},
       [&in](std::string_view body) { return in.read_image(as_bytes(body)); },
       [](call& c, const image_document& image) { return import_version(c, image, true); });
   to.change({"PATCH", linux_images_path + "/{name}", linux_images_service + ".update",
              p::configure_host_metadata,
-             "Enforces it, or only reports what it says; sets what hosts may update by themselves"},
+             "Sets whether an image is enforced or only reported, and what hosts may update by "
+             "themselves"},
             image_change_of,
             [](call& c, const bj::object& change) { return patch_image(c, change); });
 }

@@ -82,7 +82,7 @@ void add_change_preview_operation(operations& to, const rooms&) {
   to.read(
       {"POST", "/custos/v1/trust-authority-clusters/{cluster}/kms/impact", "",
        privilege::read_trusted_hosts,
-       R"({"put": […], "erase": […]}: the hosts that would lose or gain keys; changes nothing)"},
+       "Lists the hosts that would lose or gain keys through the changes in `put` and `erase`"},
       [](call& c) -> result<bj::object> {
         CUSTOS_TRY(auto changes, previewed_changes(c.request.body));
         CUSTOS_CHECK(

@@ -217,7 +217,7 @@ void add_configured_members(operations& to, const rooms& in, const std::string& 
           });
   to.change(
       {"PUT", configured + "/{member}", "custos:Members.update", p::manage_inventory,
-       "A node or host is found elsewhere, or has another certificate"},
+       "Changes the address or the certificate of a node or host"},
       [](call& c) { return read_changed_member(c.request.body, c.at("cluster"), c.at("member")); },
       [&in](call& c, const member& m) -> async<reply> {
         CUSTOS_CO_TRY(const auto before, member_of_call(in, c));
@@ -257,7 +257,7 @@ void add_inventory_operations(operations& to, const rooms& in) {
           });
   to.change(
       {"POST", members, "custos:Members.create", p::manage_inventory,
-       "Adds a node or host, or many: {\"members\": [...]}", 201},
+       "Adds one node or host, or all that are listed in `members`", 201},
       [](call& c) { return read_members(c.request.body, c.at("cluster")); },
       [&in](call& c, const added_members& added) -> async<reply> {
         co_return co_await add_members(in, c, added);
@@ -266,11 +266,11 @@ void add_inventory_operations(operations& to, const rooms& in) {
              "Removes a node or host; a host loses its services and is put in quarantine"},
             [&in](call& c) { return remove_member(in, c); });
   to.read({"GET", clusters + "/{cluster}/status", "", p::read_inventory,
-           "What every node or host says of itself"},
+           "The status that each node or host reports"},
           [&in](call& c) { return read_statuses(in, c); });
   to.change(
       {"POST", members + "/{member}/attest", "custos:Members.attest",
-       or_operator(p::manage_inventory), "Lets a host attest again, now", 200, false},
+       or_operator(p::manage_inventory), "Makes a host attest again immediately", 200, false},
       [&in](call& c) { return member_of_call(in, c); },
       [&in](call& c, const member& host) -> async<reply> {
         CUSTOS_CO_CHECK(co_await in.calls.any(c.run, std::vector<member>(1, host),

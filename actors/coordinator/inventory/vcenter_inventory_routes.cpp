@@ -69,7 +69,7 @@ result<bj::array> vcenter_hosts(const rooms& in, const http::request& r) {
 
 void add_vcenter_inventory_operations(operations& to, const rooms& in) {
   to.read({"GET", "/vcenter/cluster", "", privilege::read_inventory,
-           "All clusters, as vCenter lists them; ?clusters=&names="},
+           "Lists the clusters in vCenter's format"},
           [&in](call& c) -> async<reply> {
             CUSTOS_CO_TRY(const auto all, vcenter_clusters(in, c.request));
             co_return all;
@@ -80,13 +80,12 @@ void add_vcenter_inventory_operations(operations& to, const rooms& in) {
             CUSTOS_CO_TRY(const auto one, vcenter_cluster(in, c.request, c.at("cluster")));
             co_return one;
           });
-  to.read(
-      {"GET", "/vcenter/host", "", privilege::read_inventory,
-       "All nodes and hosts, as vCenter lists them; ?hosts=&names=&clusters=&connection_states="},
-      [&in](call& c) -> async<reply> {
-        CUSTOS_CO_TRY(const auto all, vcenter_hosts(in, c.request));
-        co_return all;
-      });
+  to.read({"GET", "/vcenter/host", "", privilege::read_inventory,
+           "Lists the nodes and hosts in vCenter's format"},
+          [&in](call& c) -> async<reply> {
+            CUSTOS_CO_TRY(const auto all, vcenter_hosts(in, c.request));
+            co_return all;
+          });
 }
 
 } // namespace custos::coordinator

@@ -161,9 +161,7 @@ async<reply> forget_registered_key(call& c, const std::string& host) {
 
 void add_key_register_operations(operations& to, const rooms& in) {
   const std::string keys = "/custos/v1/trust-authority-clusters/{cluster}/kms/keys";
-  to.read({"GET", keys, "", privilege::read_kms_trust,
-           "One page of the register of keys; the parameters are host, provider, primary_key, "
-           "kind, id, search, revoked, ciphertexts, limit and after"},
+  to.read({"GET", keys, "", privilege::read_kms_trust, "One page of the register of keys"},
           read_key_query, list_registered_keys);
   to.read({"GET", keys + "/{id}", "", privilege::read_kms_trust,
            "One key, with each host that has made, opened or reported it"},

@@ -120,13 +120,13 @@ async<reply> admit_member(const rooms& in, call& c) {
 void add_key_owner_operations(operations& to, const rooms& in) {
   const std::string host = "/custos/v1/trust-authority-clusters/{cluster}/attestation/hosts/{host}";
   to.change({"POST", host + "/keys", "custos:Hosts.giveKeys", privilege::manage_kms_trust,
-             R"({"from": HOST or OWNER}: lets this host open the keys that the other has now; )"
-             R"("move": true takes them from the other, and "undo": true reverses a hand-over)",
+             "Lets this host open the current keys of the host or owner in `from`; `move` also "
+             "takes them from that host, and `undo` reverses a hand-over",
              200, false},
             read_handover,
             [&in](call& c, const handover_request& asked) { return give_keys(in, c, asked); });
   to.change({"POST", host + "/admit", "custos:Hosts.admit", privilege::manage_trusted_hosts,
-             "Binds a member of a trusted cluster to the TPM that it reports, and lets it attest",
+             "Binds a member of a trusted cluster to the TPM that it reports, and makes it attest",
              200, false},
             [&in](call& c) { return admit_member(in, c); });
   add_key_register_operations(to, in);

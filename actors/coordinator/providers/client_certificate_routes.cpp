@@ -255,26 +255,25 @@ void add_client_certificate_operations(operations& to, const rooms&) {
              "Generates a certificate signing request", 201},
             [](call& c) { return make_client_key(c, true); });
   to.read({"GET", certificate_path, service + ".get", p::read_kms_trust,
-           "The client certificate that was set last, and the one before it while that is used"},
+           "The newest client certificate, and the previous one while it is still in use"},
           [](call& c) { return read_certificate(c.nodes, c.at("provider")); });
   to.read({"GET", certificate_path + "/csr", csr + ".get", p::read_kms_trust,
-           "The signing request that waits for its certificate"},
+           "The pending certificate signing request"},
           [](call& c) { return read_request(c.nodes, c.at("provider")); });
-  to.change_secretly(
-      {"PATCH", certificate_path, service + ".update", p::manage_kms_trust,
-       "Sets the client certificate; with its private key, which a node seals first"},
-      take_certificate, [](call& c, const given_certificate& given) {
-        return given.private_key.empty() ? set_issued_certificate(c, given.pem)
-                                         : set_uploaded_pair(c, given);
-      });
+  to.change_secretly({"PATCH", certificate_path, service + ".update", p::manage_kms_trust,
+                      "Sets the client certificate; a node seals its private key if one is given"},
+                     take_certificate, [](call& c, const given_certificate& given) {
+                       return given.private_key.empty() ? set_issued_certificate(c, given.pem)
+                                                        : set_uploaded_pair(c, given);
+                     });
   const std::string ours = "custos.kms.providers:ClientCertificate";
   to.change(
       {"POST", own_path + "/promote", ours + ".promote", p::manage_kms_trust,
-       "The next client certificate takes the place of the other, once every node has used it"},
+       "Replaces the current client certificate with the next one, once every node has used that"},
       force_of, [](call& c, const bool& force) { return promote(c, force); });
   to.change(
       {"DELETE", own_path + "/next", ours + ".drop-next", p::manage_kms_trust,
-       "Drops the next client certificate, or the request for one"},
+       "Discards the next client certificate, or the request for one"},
       [](call& c) { return edit_stored<key_provider>(c.nodes, c.at("provider"), drop_next); });
 }
 

@@ -219,31 +219,30 @@ async<reply> create_provider(const cluster_nodes& nodes, provider_spec spec) {
 void add_primary_key_operations(operations& to, const rooms& in) {
   const std::string service = "custos.kms:Providers";
   to.read({"GET", provider_path + "/uses", "", p::read_kms_trust,
-           "How often each primary key was needed, at every node"},
+           "How often each node has used each primary key"},
           [&in](call& c) -> async<reply> {
             co_return co_await read_uses(in, c.nodes, c.at("provider"));
           });
-  to.change({"POST", provider_path + "/primary-key", service + ".create-primary-key",
+  to.change(
+      {"POST", provider_path + "/primary-key", service + ".create-primary-key", p::manage_kms_trust,
+       "Creates a new primary key; a native provider uses it only after its backup is confirmed",
+       201},
+      make_primary_key);
+  to.change({"POST", provider_path + "/primary-keys/confirm-backup", service + ".confirm-backup",
              p::manage_kms_trust,
-             "Makes a primary key: on the key server, where it becomes the provider's; or for a "
-             "native provider, where it does so once it is confirmed to be in a backup",
-             201},
-            make_primary_key);
-  to.change(
-      {"POST", provider_path + "/primary-keys/confirm-backup", service + ".confirm-backup",
-       p::manage_kms_trust,
-       "Notes that primary keys of a native provider are in a backup; the newest then protects"},
-      confirmed_keys, [](call& c, const std::vector<std::string>& ids) {
-        return edit_stored<key_provider>(
-            c.nodes, c.at("provider"), [&ids](auto& provider) { return confirm(*provider, ids); });
-      });
-  to.change(
-      {"DELETE", provider_path + "/primary-keys/{key}", service + ".retire-primary-key",
-       p::manage_kms_trust,
-       "Removes a primary key of a native provider that no host has needed for `days` (30), or "
-       "with force=true any old one: what is encrypted under it is lost"},
-      retirement_of,
-      [&in](call& c, const retirement& how) { return retire_primary_key(in, c, how); });
+             "Confirms that a native provider's primary keys are in a backup, which activates the "
+             "newest"},
+            confirmed_keys, [](call& c, const std::vector<std::string>& ids) {
+              return edit_stored<key_provider>(c.nodes, c.at("provider"), [&ids](auto& provider) {
+                return confirm(*provider, ids);
+              });
+            });
+  to.change({"DELETE", provider_path + "/primary-keys/{key}", service + ".retire-primary-key",
+             p::manage_kms_trust,
+             "Deletes a native primary key that has been unused for `days` (30), or any old one "
+             "with force=true; the keys that it wraps are lost"},
+            retirement_of,
+            [&in](call& c, const retirement& how) { return retire_primary_key(in, c, how); });
 }
 
 } // namespace custos::coordinator

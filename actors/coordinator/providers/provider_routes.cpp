@@ -109,7 +109,7 @@ void add_provider_operations(operations& to, const rooms& in) {
              p::manage_kms_trust, "Removes a provider from every node"},
             [](call& c) { return c.nodes.erase("key-providers", c.at("provider")); });
   to.read({"DELETE", providers_path + "/{provider}?dry_run=true", "", p::manage_kms_trust,
-           "Tells which hosts have keys from it, and changes nothing"},
+           "Lists the hosts that have keys from the provider, and changes nothing"},
           [](call& c) { return tell_dependents(c.nodes, c.at("provider")); });
   to.read({"GET", "/custos/v1/trust-authority-clusters/{cluster}/kms/providers/{provider}/status",
            "", p::read_kms_trust, "Health of a provider's key servers, as every node sees it"},

@@ -140,18 +140,18 @@ void add_provider_trust_operations(operations& to, const rooms& in) {
   const auto certificates = providers_path + "/{provider}/peer-certs";
   const std::string service = "ti.tac.kms.providers:";
   to.read({"GET", certificates + "/current", service + "CurrentPeerCertificates.list",
-           p::read_kms_trust, "What the key servers present now"},
+           p::read_kms_trust, "The certificates that the key servers currently send"},
           peer_filter_of,
           [&in](call& c, const peer_filter& filter) { return read_presented(in, c, filter); });
   to.read(
       {"GET", certificates + "/trusted", service + "TrustedPeerCertificates.get", p::read_kms_trust,
-       "The certificates of key servers that are trusted"},
+       "The trusted certificates of the key servers"},
       [](call& c) -> async<reply> {
         CUSTOS_CO_TRY(const auto stored, co_await read_provider(c.nodes, c.at("provider")));
         co_return bj::object{{"certificates", bj::value_from(stored.trusted_peer_certificates)}};
       });
   to.change({"PATCH", certificates + "/trusted", service + "TrustedPeerCertificates.update",
-             p::manage_kms_trust, "Trusts these certificates of key servers, and no others"},
+             p::manage_kms_trust, "Replaces the trusted certificates of the key servers"},
             trusted_update_of, [](call& c, const trusted_update& list) {
               return edit_stored<key_provider>(c.nodes, c.at("provider"), [&list](auto& provider) {
                 // Even an empty list goes to the nodes, which refuse it for a native provider.

@@ -140,7 +140,8 @@ void add_rekey_operations(operations& to, const rooms& in) {
            "The latest rekey, and who still depends on the keys from before it"},
           [&in](call& c) { return show_rekey(in, c); });
   to.act({"POST", "/custos/v1/rekey/prepare", "custos:Rekey.prepare", privilege::manage_users,
-          "Has all coordinators make new keys, and returns the order that a node can commit"},
+          "Makes all coordinators create new keys, and returns the rekey request for a node to "
+          "commit"},
          [&in](call& c) { return prepare_rekey(in, c); });
 }
 

@@ -211,8 +211,7 @@ async<reply> make_report(const rooms& in, const call& c, const report_request& w
 void add_report_operations(operations& to, const rooms& in) {
   to.read(
       {"GET", "/custos/v1/report", "", privilege::read_audit,
-       "The report for auditors, with hosts, keys, changes and the verification of the logs: "
-       "format, since, until"},
+       "The report for auditors, with hosts, keys, changes and the verification of the logs"},
       report_request_of,
       [&in, in_flight = std::make_shared<std::atomic<unsigned>>(0)](
           call& c, const report_request& wanted) { return make_report(in, c, wanted, in_flight); });

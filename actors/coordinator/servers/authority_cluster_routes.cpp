@@ -141,7 +141,7 @@ void add_authority_cluster_operations(operations& to, const rooms& in) {
   };
   to.change({"PATCH", clusters + "/{cluster}", "ti:TrustAuthorityClusters.update",
              p::manage_trusted_hosts,
-             "ENABLE: its nodes attest hosts and release keys; DISABLE: they refuse both, at once"},
+             "Enables or disables attestation and the release of keys on all nodes of the cluster"},
             read_wanted_state, [&in](call& c, const std::optional<bool>& state) -> async<reply> {
               if (!state)
                 co_return reply();
@@ -149,28 +149,29 @@ void add_authority_cluster_operations(operations& to, const rooms& in) {
               co_return reply();
             });
   to.read({"PATCH", clusters + "/{cluster}?dry_run=true", "", p::manage_trusted_hosts,
-           "Tells which hosts would get no keys any more, and changes nothing"},
+           "Lists the hosts that would stop getting keys, and changes nothing"},
           read_wanted_state, tell_served_hosts);
   to.change({"POST", "/custos/v1/trust-authority-clusters/{cluster}/remediate",
              "custos:TrustAuthorityClusters.remediate", p::manage_trusted_hosts,
-             "Brings every node to the newest configuration; says what differed and who was away"},
+             "Brings every node to the newest configuration, and reports differences and "
+             "unreachable nodes"},
             [&in](call& c) -> async<reply> {
               CUSTOS_CO_TRY(auto done, co_await in.authorities.remediate(c.run, c.at("cluster")));
               c.targets = std::move(done.nodes);
               co_return done.report;
             });
   to.read({"GET", "/custos/v1/trust-authority-clusters/{cluster}/certificates", "",
-           p::read_trusted_hosts, "When the certificates of the nodes end, the next one first"},
+           p::read_trusted_hosts, "The expiry dates of the nodes' certificates, earliest first"},
           list_node_certificates);
   add_service_status(to, in,
                      {"GET", clusters + "/{cluster}/attestation/service-status",
                       "ti.tac.attestation:ServiceStatus.get", p::read_trusted_hosts,
-                      "Whether hosts are attested"},
+                      "The health of the attestation service"},
                      "/attestation/v1/admin/status");
   add_service_status(to, in,
                      {"GET", clusters + "/{cluster}/kms/service-status",
                       "ti.tac.kms:ServiceStatus.get", p::read_kms_trust,
-                      "Whether keys are released"},
+                      "The health of the key service"},
                      "/keys/v1/admin/status");
 }
 

@@ -136,7 +136,7 @@ void add_authority_host_operations(operations& to, const rooms& in) {
        {std::pair<std::string, std::string>{"attestation", ""}, {"kms", "?action=query"}}) {
     to.read(
         {"POST", hosts_path + "/" + service + action, "", p::read_trusted_hosts,
-         "How the nodes of trust authority clusters are reached; ?projection=BRIEF|NORMAL|FULL"},
+         "Lists the connection details of the nodes in trust authority clusters"},
         [acts = !action.empty()](call& c) -> result<node_filter> {
           if (!acts && c.request.query.contains("action"))
             return field_error(errc::invalid_argument, "action", "expected no action");
@@ -146,7 +146,7 @@ void add_authority_host_operations(operations& to, const rooms& in) {
     // The contract's path ends with a slash; people leave it out.
     for (const auto* const end : {"/", ""})
       to.read({"GET", hosts_path + "/{host}/" + service + end, "", p::read_trusted_hosts,
-               "How one node is reached"},
+               "The connection details of one node"},
               [&in](call& c) { return get_node(in, c.at("host")); });
   }
 }

@@ -116,12 +116,11 @@ async<> move_group_log(const rooms& in, call& c, gateway::log_move_request asked
 void add_coordinator_operations(operations& to, const rooms& in) {
   const std::string path = "/custos/v1/coordinators";
   to.read({"GET", path, "", privilege::read_inventory,
-           "The coordinators that take over from each other, and where their log is"},
+           "Lists the coordinators of the group, and where their log is stored"},
           [&in](call&) { return show_coordinators(in); });
-  to.read(
-      {"GET", "/custos/v1/coordinator-identity", "", judges_callers,
-       "The server certificate's fingerprint, signed with the coordinator's client key; public"},
-      [&in](call&) { return prove_identity(in); });
+  to.read({"GET", "/custos/v1/coordinator-identity", "", judges_callers,
+           "The server certificate's fingerprint, signed with the coordinator's client key"},
+          [&in](call&) { return prove_identity(in); });
   to.act({"POST", path, "custos:Coordinators.join", judges_callers,
           "Adds a coordinator; the caller needs a client certificate like the coordinator's own",
           201},

@@ -170,7 +170,7 @@ bj::object principal_info(const kept_object& one) {
 
 void add_principal_operations(operations& to, const rooms& in) {
   to.change({"POST", principals_path, principals_service + ".create", p::manage_attesting_sso,
-             "Lets a principal of another side read how the services stand", 201},
+             "Adds a consumer principal, which may read the health of the services", 201},
             read_create_spec, [](call& c, const new_profile& spec) -> async<reply> {
               const auto created = co_await c.nodes.create(principals_kind, spec.id, spec.document);
               if (!created && created.failure().code == errc::already_exists)
@@ -197,15 +197,14 @@ void add_principal_operations(operations& to, const rooms& in) {
             co_return principal_info(one);
           });
   to.change({"DELETE", principals_path + "/{name}", principals_service + ".delete",
-             p::manage_attesting_sso, "Takes its right to read from a principal, on every node"},
+             p::manage_attesting_sso, "Removes a consumer principal from every node"},
             [](call& c) { return c.nodes.erase(principals_kind, c.at("name")); });
   to.read({"GET", "/vcenter/trusted-infrastructure/principal", "", p::read_sts_info,
-           "Who this coordinator is to trust authorities, and what it signs with"},
+           "The name and the certificates by which trust authorities know this coordinator"},
           [&in](call&) -> async<reply> { co_return json_of(*in.own); });
-  to.read(
-      {"GET", "/custos/v1/trusted-clusters/{cluster}/key-providers", "", p::read_kms_trust,
-       "The key providers of the trust authority that a trusted cluster uses, as it tells them"},
-      [&in](call& c) { return list_key_providers(in, c.at("cluster")); });
+  to.read({"GET", "/custos/v1/trusted-clusters/{cluster}/key-providers", "", p::read_kms_trust,
+           "Lists the key providers of the trust authority that a trusted cluster uses"},
+          [&in](call& c) { return list_key_providers(in, c.at("cluster")); });
 }
 
 } // namespace custos::coordinator

@@ -78,7 +78,7 @@ bj::object told_of(const std::string& name, const std::string& document, std::in
 
 void add_token_key_operations(operations& to, const rooms& in) {
   to.read({"GET", token_keys_path, token_keys_service + ".list", p::read_sts_info,
-           "The keys that tokens are signed with, and where each stands"},
+           "Lists the keys that sign tokens, with the state of each"},
           [&in](call& c) -> async<reply> {
             CUSTOS_CO_TRY(const auto seen, co_await c.nodes.read_all("token-keys"));
             bj::array list;
@@ -89,7 +89,8 @@ void add_token_key_operations(operations& to, const rooms& in) {
   to.change(
       {"POST", token_keys_path, token_keys_service + ".rotate",
        p::configure_token_conversion_policy,
-       "Makes a key on one node and gives it to all: published at once, signing from signs_from",
+       "Creates a token key for all nodes, which is published immediately and signs from "
+       "`signs_from` on",
        201},
       [](std::string_view body) {
         return json::parse_object(body.empty() ? "{}" : body, token_key_bytes_max);
@@ -103,7 +104,7 @@ void add_token_key_operations(operations& to, const rooms& in) {
       });
   to.change({"DELETE", token_keys_path + "/{name}", token_keys_service + ".forget",
              p::configure_token_conversion_policy,
-             "Forgets a key on every node: the tokens it signed end at once"},
+             "Deletes a token key on every node, which invalidates the tokens that it has signed"},
             [](call& c) { return c.nodes.erase("token-keys", c.at("name")); });
 }
 

@@ -78,14 +78,14 @@ void add_applied(operations& to, const rooms& in, const std::string& path,
                  const std::string& service, std::optional<service_type> only) {
   const auto cluster = [&in](call& c) { return cluster_of_hosts(*in.known, c); };
   to.change({"PATCH", path, service + ".update", p::manage_trusted_hosts,
-             "Remediates: applied becomes desired on every host"},
+             "Applies the desired services on every host"},
             cluster, [&in, only](call& c, const std::string& id) -> async<reply> {
               CUSTOS_CO_TRY(auto said,
                             co_await in.trusted.remediate(c.run, id, in.known->members(id), only));
               co_return c.ends_with(std::move(said));
             });
   to.change({"DELETE", path, service + ".delete", p::manage_trusted_hosts,
-             "Takes the applied configuration from every host; what is desired stays"},
+             "Removes the applied services from every host, and keeps the desired ones"},
             cluster, [&in, only](call& c, const std::string& id) -> async<reply> {
               CUSTOS_CO_CHECK(co_await confirm_loss_of_services(in, c, id));
               CUSTOS_CO_CHECK(in.following.end(id)); // It would restore the services.
@@ -102,7 +102,7 @@ void add_applied_services(operations& to, const rooms& in, const std::string& pa
   add_applied(to, in, path, service, type);
   add_survey(to, in,
              {"POST", path + "?action=query", service + ".list", p::read_trusted_hosts,
-              "Health of every service desired or found on hosts"},
+              "The health of each service that is desired or applied on hosts"},
              [type](const http::request& r) -> result<survey_answer> {
                CUSTOS_TRY(const auto filter, read_applied_filter(r.body));
                return survey_answer([type, filter](const drift_report& seen) {
@@ -112,7 +112,7 @@ void add_applied_services(operations& to, const rooms& in, const std::string& pa
   add_survey(
       to, in,
       {"GET", path, service + ".get", p::read_trusted_hosts,
-       "One service, and where hosts differ in it"},
+       "One service, with the hosts on which it differs"},
       [type](const http::request& r) -> result<survey_answer> {
         CUSTOS_TRY(const auto address, address_in(r));
         return survey_answer([type, address](const drift_report& seen) -> result<reply> {
@@ -131,18 +131,18 @@ void add_applied_config_operations(operations& to, const rooms& in) {
   add_applied(to, in, trusted + end, "ti.tc:ServicesAppliedConfig", std::nullopt);
   add_survey(to, in,
              {"GET", trusted + end, "ti.tc:ServicesAppliedConfig.get", p::read_trusted_hosts,
-              "Whether every host has what is desired"},
+              "Whether every host has the desired services"},
              [](const http::request&) { return result(answer_with(&drift_report::cluster_info)); });
   for (const auto type : service_types)
     add_applied_services(to, in, trusted + to_string(type) + "/" + end, type);
   const std::string own = "/custos/v1/clusters/{cluster}";
   add_survey(to, in,
              {"GET", own + "/drift", "custos:Clusters.drift", p::read_trusted_hosts,
-              "Which object differs on which host, and how"},
+              "Lists the differences between the desired and the applied services of each host"},
              [](const http::request&) { return result(answer_with(&drift_report::whole)); });
   to.change(
       {"POST", own + "/members/{member}/remediate", "custos:Members.remediate",
-       p::manage_trusted_hosts, "Applies what is desired on one host"},
+       p::manage_trusted_hosts, "Applies the desired services on one host"},
       [&in](call& c) -> result<member> {
         CUSTOS_TRY(const auto cluster, cluster_of_hosts(*in.known, c));
         return member_named(in.known->members(cluster), c.at("member"));

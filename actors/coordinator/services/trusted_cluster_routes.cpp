@@ -153,8 +153,8 @@ void add_trusted_cluster_operations(operations& to, const rooms& in) {
   to.change(
       {"POST", "/custos/v1/clusters/{cluster}/services", "custos:Services.use",
        p::manage_trusted_hosts,
-       "The hosts use these services of both kinds; hosts that are off get them when they are "
-       "back"},
+       "Sets the attestation and key services of the hosts; a host that is off gets them when it "
+       "returns"},
       [&in](call& c) { return read_wanted_kinds(c, *in.known); },
       [&in](call& c, const wanted_by_kind& kinds) { return use_services(in, c, kinds); });
   const std::string clusters = "/vcenter/trusted-infrastructure/trusted-clusters/{cluster}/";
@@ -163,7 +163,7 @@ void add_trusted_cluster_operations(operations& to, const rooms& in) {
     const auto name = "ti.tc." + to_string(type) + ":Services";
     to.change(
         {"POST", path, name + ".create", p::manage_trusted_hosts,
-         "The hosts of the cluster use these services", 201},
+         "Makes the hosts of the cluster use these services", 201},
         [&in, type](call& c) { return read_wanted(c, *in.known, type); },
         [&in, type](call& c, const wanted_services& wanted) -> async<reply> {
           c.note_change("added_services", nullptr, bj::value_from(wanted.ids));
@@ -195,7 +195,7 @@ void add_trusted_cluster_operations(operations& to, const rooms& in) {
             });
     to.change(
         {"DELETE", path + "/{service}", name + ".delete", p::manage_trusted_hosts,
-         "The hosts of the cluster use the service no longer"},
+         "Removes the service from the hosts of the cluster"},
         [&in](call& c) { return in.known->cluster(c.at("cluster"), cluster_type::trusted); },
         [&in, type](call& c, const cluster_info& cluster) -> async<reply> {
           if (auto used = in.known->desired(cluster.id);

@@ -27,14 +27,13 @@ result<std::string> software_query_for_nodes(const call& c) {
 void add_software_operations(operations& to, const rooms& /*in*/) {
   const std::string path = "/custos/v1/trust-authority-clusters/{cluster}/software/";
   to.read({"GET", path + "hosts", "custos:Software.hosts", privilege::read_trusted_hosts,
-           "A page of hosts with their foreign files; after, limit, host, and package and version "
-           "for who has run it"},
+           "One page of hosts, with the files that they have run from outside the catalogue"},
           software_query_for_nodes, [](call& c, const std::string& query) -> async<reply> {
             CUSTOS_CO_TRY(const auto page, co_await read_software_page(c.nodes, query));
             co_return protocol::encode(page);
           });
   to.read({"GET", path + "packages", "custos:Software.packages", privilege::retrieve_host_metadata,
-           "A page of the catalogue; after, limit, package and version"},
+           "One page of the packages in the catalogue"},
           software_query_for_nodes, [](call& c, const std::string& query) -> async<reply> {
             http::call get("GET", protocol::software_packages_path + query);
             CUSTOS_CO_TRY(auto page, co_await c.nodes.ask_object(std::move(get)));

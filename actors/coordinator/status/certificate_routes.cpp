@@ -37,12 +37,12 @@ later<boost::json::object> list_certificates(const rooms& in, task_ptr run,
 }
 
 void add_certificate_operations(operations& to, const rooms& in) {
-  to.read(
-      {"GET", "/custos/v1/certificates", "", privilege::read_inventory,
-       "When the certificates end that clusters and this coordinator work with; the next first"},
-      [&in](call& c) -> async<reply> {
-        co_return co_await list_certificates(in, c.run, c.patience);
-      });
+  to.read({"GET", "/custos/v1/certificates", "", privilege::read_inventory,
+           "The expiry dates of the certificates that the clusters and this coordinator use, "
+           "earliest first"},
+          [&in](call& c) -> async<reply> {
+            co_return co_await list_certificates(in, c.run, c.patience);
+          });
 }
 
 } // namespace custos::coordinator

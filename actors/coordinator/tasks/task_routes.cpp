@@ -120,9 +120,7 @@ result<reply> shown_task(const rooms& in, const call& c, const result<task>& t, 
 
 void add_task_operations(operations& to, const rooms& in) {
   const std::string path = "/cis/tasks";
-  to.consult({"GET", path, "", any_caller,
-              "The tasks kept, newest last; tasks, services, operations, status, users and targets "
-              "choose"},
+  to.consult({"GET", path, "", any_caller, "Lists the stored tasks, newest last"},
              [&in](call& c) -> async<reply> {
                task_filter filter;
                for (const auto& [name, set] : named_sets)
@@ -132,22 +130,22 @@ void add_task_operations(operations& to, const rooms& in) {
                  filter.clusters.insert(std::move(value));
                co_return co_await list_tasks(in, only_seen_by(c, std::move(filter)), true);
              });
-  to.consult({"POST", path + "?action=list", "", any_caller, "The same with a FilterSpec"},
+  to.consult({"POST", path + "?action=list", "", any_caller,
+              "Lists the stored tasks that match a FilterSpec"},
              question_of, [&in](call& c, const task_question& q) -> async<reply> {
                co_return co_await list_tasks(in, only_seen_by(c, q.filter), q.results);
              });
-  to.read(
-      {"GET", path + "/{task}", "", any_caller, "One task, with what became of it at each member"},
-      [&in](call& c) -> async<reply> {
-        // All of a running task but its object is in memory.
-        if (const auto running = in.tasks->find_running(c.at("task")))
-          co_return shown_task(in, c, *running, false);
-        const auto read = [&] { return shown_task(in, c, in.tasks->find(c.at("task")), true); };
-        co_return co_await ask_actor(in, read);
-      });
+  to.read({"GET", path + "/{task}", "", any_caller, "One task, with its outcome at each member"},
+          [&in](call& c) -> async<reply> {
+            // All of a running task but its object is in memory.
+            if (const auto running = in.tasks->find_running(c.at("task")))
+              co_return shown_task(in, c, *running, false);
+            const auto read = [&] { return shown_task(in, c, in.tasks->find(c.at("task")), true); };
+            co_return co_await ask_actor(in, read);
+          });
   to.act(
       {"POST", path + "/{task}?action=cancel", "task.cancel", any_caller,
-       "No member is asked any more; answers that are due are awaited"},
+       "Cancels a task; calls that have already started are completed"},
       [&in](call& c) -> result<void> {
         const auto known = in.tasks->find(c.at("task"));
         if (!known || (known->user != c.principal && !c.may.has(p::manage_trusted_hosts)))

@@ -83,7 +83,7 @@ void add_denial_operations(operations& to, const rooms&) {
   const std::string attestation = "/custos/v1/trust-authority-clusters/{cluster}/attestation";
   const auto denials = attestation + "/denials";
   to.read({"GET", denials, denials_service + ".list", p::retrieve_tpm_host_certificates,
-           "All denials, with health: do the nodes agree"},
+           "Lists the denials, and whether the nodes agree on them"},
           [](call& c) { return read_shown(c.nodes, "denials"); });
   to.read({"GET", denials + "/{name}", denials_service + ".get", p::retrieve_tpm_host_certificates,
            "One denial"},
@@ -94,7 +94,7 @@ void add_denial_operations(operations& to, const rooms&) {
               return c.nodes.put("denials", c.at("name"), document);
             });
   to.change({"DELETE", denials + "/{name}", denials_service + ".delete",
-             p::configure_host_certificates, "Denies it no longer, on every node"},
+             p::configure_host_certificates, "Removes a denial from every node"},
             [](call& c) { return c.nodes.erase("denials", c.at("name")); });
   to.change(
       {"POST", attestation + "/ca-certificates/{name}/crls",

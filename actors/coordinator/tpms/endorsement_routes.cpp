@@ -260,23 +260,24 @@ void add_endorsement_operations(operations& to, const rooms&) {
                                "custos.attestation.linux:BaseImages", image_of,
                                p::configure_host_metadata, tell_image_users}}) {
     const auto path = authority_path + f.path;
-    to.change({"POST", path, f.service + ".create", f.writes, "Adds one to every node", 201},
+    to.change({"POST", path, f.service + ".create", f.writes,
+               "Adds the certificate or key on every node", 201},
               f.read, [kind = f.kind](call& c, const named_document& spec) {
                 return created(c.nodes, kind, spec.name, spec.document);
               });
-    to.change(
-        {"DELETE", path + "/{name}", f.service + ".delete", f.writes, "Removes it from every node"},
-        [kind = f.kind](call& c) { return c.nodes.erase(kind, c.at("name")); });
+    to.change({"DELETE", path + "/{name}", f.service + ".delete", f.writes,
+               "Removes the certificate or key from every node"},
+              [kind = f.kind](call& c) { return c.nodes.erase(kind, c.at("name")); });
     to.read({"DELETE", path + "/{name}?dry_run=true", "", f.writes,
-             "Tells which hosts depend on it, and changes nothing"},
+             "Lists the hosts that depend on the certificate or key, and changes nothing"},
             [kind = f.kind, tell = f.tell](call& c) { return tell(c.nodes, kind, c.at("name")); });
     if (f.kind == "base-images")
       continue; // they have more to show: images.cpp
     to.read({"GET", path, f.service + ".list", p::retrieve_tpm_host_certificates,
-             "All of them, with health: do the nodes agree"},
+             "Lists the trusted certificates or keys, and whether the nodes agree on them"},
             [kind = f.kind](call& c) { return read_names(c.nodes, kind); });
     to.read({"GET", path + "/{name}", f.service + ".get", p::retrieve_tpm_host_certificates,
-             "One of them"},
+             "One trusted certificate or key"},
             [kind = f.kind](call& c) { return read_endorsement(c.nodes, kind, c.at("name")); });
   }
 }
@@ -304,7 +305,7 @@ void add_attestation_settings_operations(operations& to, const rooms&) {
             co_return all;
           });
   to.change({"PATCH", ours, "custos.attestation:Settings.update", p::configure_host_certificates,
-             "Changes the settings that are named, on every node"},
+             "Changes the given settings on every node"},
             any_settings_of, change_settings);
 }
 

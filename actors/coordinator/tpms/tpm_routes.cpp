@@ -249,7 +249,7 @@ void add_tpm_operations(operations& to, const rooms& in) {
   to.read({"GET", tpms + "/{tpm}", "", p::read_tpm, "One TPM, with the values of its PCRs"},
           [&in](call& c) { return pass_on(in, c, "", tpm_fields); });
   to.read({"GET", tpms + "/{tpm}/event-log", "", p::read_tpm,
-           "The boot event log, and the PCRs it comes to"},
+           "The boot's event log, and the PCR values that it produces"},
           [&in](call& c) { return pass_on(in, c, "/event-log", log_fields); });
   static constexpr std::array<field, 1> identity_fields{{{"public_key", bj::kind::string}}};
   to.read({"GET", "/custos/v1/hosts/{host}/endorsement-key", "", p::read_tpm,
@@ -266,7 +266,7 @@ void add_tpm_operations(operations& to, const rooms& in) {
       {"GET", keys + "/{key}", "", p::read_tpm, "One endorsement key, with its certificate"},
       [&in](call& c) { return pass_on(in, c, "/endorsement-keys/" + c.at("key"), key_fields); });
   to.act({"POST", keys + "/{key}?action=unseal", std::string(unseal_operation), p::unseal_tpm,
-          "Opens a secret that was sealed for the key, if the PCRs are as it says"},
+          "Opens a secret that was sealed to the key, if the PCRs have the required values"},
          [&in](call& c) { return unseal(in, c); });
 }
 

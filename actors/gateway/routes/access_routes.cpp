@@ -101,27 +101,25 @@ async<http::response> explain_access(const node_ports& ports, const routed_reque
 void node_api::add_access_routes() {
   const auto trust = std::make_shared<const attestation::trust_source>();
   add_question("/keys/v1/admin/impact",
-               "Lists the hosts that would lose or gain keys by these changes, which are not made; "
-               "?after=ID for the next page",
+               "Lists the hosts that would lose or gain keys through the given changes, in pages",
                [trust](const node_ports& ports, const routed_request& r) {
                  return preview_changes(ports, r, *trust);
                });
   add_async("GET", "/keys/v1/admin/lockouts", access::auditor,
-            "Lists the attested hosts that cannot open their keys; ?after=NEXT for the next page",
+            "Lists the attested hosts that cannot open their keys, in pages",
             [trust](const node_ports& ports, const routed_request& r) {
               return list_lockouts(ports, r, *trust);
             });
   add_question("/keys/v1/admin/held-keys",
-               "Lists those of these hosts that cannot open the keys that they report",
+               "Lists which of the given hosts cannot open the keys that they report",
                [trust](const node_ports& ports, const routed_request& r) {
                  return list_locked_holders(ports, r, *trust);
                });
-  add_question(
-      "/keys/v1/admin/providers/{provider}/hosts/{host}/explain",
-      "Whether a host gets keys of the provider, as far as this node has seen it, and why not",
-      [trust](const node_ports& ports, const routed_request& r) {
-        return explain_access(ports, r, *trust);
-      });
+  add_question("/keys/v1/admin/providers/{provider}/hosts/{host}/explain",
+               "Whether this node would give a host keys from the provider, with the reason if not",
+               [trust](const node_ports& ports, const routed_request& r) {
+                 return explain_access(ports, r, *trust);
+               });
 }
 
 } // namespace custos::gateway

@@ -59,7 +59,8 @@ void tell_verdict(const result<attestation_granted>& granted, audit_record& reco
 } // namespace
 
 void node_api::add_attestation_routes() {
-  add_service("POST", "/attestation/v1/challenges", "A nonce and the ticket that proves it is ours",
+  add_service("POST", "/attestation/v1/challenges",
+              "Returns a nonce, and a ticket that proves its origin",
               [this](const routed_request&, const http::responder& respond) {
                 return ask(make_challenge{}, answer_with<challenge>(respond, encode_challenge));
               });
@@ -78,7 +79,7 @@ void node_api::add_attestation_routes() {
                                    tell_check(issued.failure(), record);
                                }));
               });
-  add_service("POST", "/attestation/v1/tokens", "Appraises evidence; the answer is the token",
+  add_service("POST", "/attestation/v1/tokens", "Appraises evidence and returns a token",
               [this](const routed_request& r, const http::responder& respond) -> result<void> {
                 CUSTOS_TRY(auto request, decode_evidence(r.request.body));
                 auto about = record_of(r, "attest.token", request.host);
@@ -102,19 +103,19 @@ void node_api::add_attestation_routes() {
       return ask(std::move(request), std::move(done));
     };
   };
-  add_service("POST", "/attestation/v1/tokens/by-digest",
-              "The same for evidence that names its boot log; 404: the log is needed",
-              short_form(decode_evidence_by_digest));
+  add_service(
+      "POST", "/attestation/v1/tokens/by-digest",
+      "Appraises evidence that has only a digest of its boot log; returns 404 if the log is needed",
+      short_form(decode_evidence_by_digest));
   add_service("POST", "/attestation/v1/tokens/renewals",
-              "The same for a new quote alone; 404: the evidence is needed",
+              "Renews a token for a new quote; returns 404 if the full evidence is needed",
               short_form(decode_renewal));
 }
 
 void node_api::add_token_key_routes() {
-  add_async(
-      "POST", "/attestation/v1/admin/token-keys", access::administrator,
-      "Makes a key that tokens are signed with; the answer goes to every node as token-keys/{kid}",
-      create_token_key);
+  add_async("POST", "/attestation/v1/admin/token-keys", access::administrator,
+            "Creates a key for signing tokens, which the caller then stores as token-keys/{kid}",
+            create_token_key);
 }
 
 } // namespace custos::gateway

@@ -36,7 +36,7 @@ void node_api::add_audit_copy_routes() {
   // The handler judges the caller, because nodes are not principals. Accepted calls are not
   // audited: each record of them would have to be copied in turn.
   add("POST", "/audit/v1/copies", access::open,
-      "A node or coordinator appends records to a copy of its own audit log, or lists its copies",
+      "Lets a node or coordinator append to a copy of its audit log, or list its copies",
       [this](routed_request& r, const http::responder& respond) -> result<void> {
         auto log = log_of_sender(r.request);
         if (!log) {
@@ -58,7 +58,7 @@ void node_api::add_audit_copy_routes() {
         ports_.audit_copies.list("", answer_document(respond));
       });
   add("GET", "/audit/v1/copies/{log}/{copy}/records", access::auditor,
-      "Records of one copy; the parameters are those of /audit/v1/records",
+      "Records from one copy of an audit log",
       [this](routed_request& r, const http::responder& respond) -> result<void> {
         CUSTOS_TRY(const auto copy, audit::copy_number_of(r.path.at("copy")));
         CUSTOS_TRY(auto query, audit::query_of(r.request.query));

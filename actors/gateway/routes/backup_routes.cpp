@@ -63,7 +63,8 @@ void node_api::add_backup_routes() {
             "A text that changes whenever the cluster needs another backup", show_backup_mark);
   // A backup that lacks the change acknowledged a moment before is found out on the worst of days.
   add_async("POST", "/cluster/v1/backup", access::administrator,
-            "Configuration and keys of the cluster, sealed for the public key given", back_up,
+            "Returns the cluster's configuration and keys, encrypted to the given public key",
+            back_up,
             /*linearizable=*/true);
   add_async("POST", protocol::cluster_receipts_path, access::administrator,
             "Counts a backup that the caller has just stored and read back", take_backup_receipt);

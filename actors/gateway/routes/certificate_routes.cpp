@@ -26,7 +26,7 @@ std::vector<certificate_end> node_api::certificate_ends() const {
 void node_api::add_certificate_routes() {
   add_dated_certificate_routes();
   add("GET", "/config/v1/certificates", access::auditor,
-      "When the certificates end that this node knows of", [this](const routed_request&) {
+      "The expiry dates of the certificates that this node knows", [this](const routed_request&) {
         boost::json::array list;
         for (const auto& one : certificate_ends())
           list.push_back(json_of(one));

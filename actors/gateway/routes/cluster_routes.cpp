@@ -255,7 +255,7 @@ async<http::response> rotate_data_key(const node_ports& ports, const routed_requ
 
 void node_api::add_cluster_routes() {
   add_async("POST", "/cluster/v1/tokens", access::administrator,
-            "A one-time token with which a node joins", issue_node_token);
+            "Creates a one-time token with which a node joins", issue_node_token);
   add("GET", "/cluster/v1/tokens", access::auditor,
       "The join tokens of this node that can still be used, without their secrets",
       [this](const routed_request&) -> result<http::response> {
@@ -268,7 +268,7 @@ void node_api::add_cluster_routes() {
   add_async("DELETE", "/cluster/v1/tokens/{token}", access::administrator, "Revokes a join token",
             revoke_node_token);
   add_async("POST", "/cluster/v1/join", access::open,
-            "A new node proves its join token and gets its identity", join_node);
+            "Gives a new node its identity in exchange for a join token", join_node);
   add_async("POST", "/cluster/v1/certificates", access::administrator,
             "Issues a client certificate for a CSR", certify_person);
 }
@@ -277,28 +277,28 @@ void node_api::add_membership_routes() {
   add_async("GET", std::string(cluster_status_pattern), access::auditor,
             "The cluster as this node sees it", show_cluster);
   add_async("DELETE", "/cluster/v1/members/{node}", access::administrator,
-            "Removes a node from the cluster; its certificate is worth nothing any more",
-            remove_node);
+            "Removes a node from the cluster, which then refuses its certificate", remove_node);
   add_async("DELETE", "/cluster/v1/eras/{id}", access::administrator,
             "Ends another era of the site, whose servers stop when they learn of it",
             end_rival_era);
-  add_async("POST", "/cluster/v1/leave", access::administrator, "This node leaves the cluster",
+  add_async("POST", "/cluster/v1/leave", access::administrator,
+            "Removes this node from the cluster",
             [](const node_ports& ports, const routed_request& r) {
               return change_cluster(ports, r, "cluster.leave", ports.node,
                                     ports.cluster->remove(ports.node));
             });
-  add_async("POST", "/cluster/v1/transfer", access::administrator,
-            "Another node becomes the leader", transfer_lead);
+  add_async("POST", "/cluster/v1/transfer", access::administrator, "Makes another node the leader",
+            transfer_lead);
   add_async("POST", "/cluster/v1/log", access::administrator,
             "Begins to move the replicated log to etcd, or back into the nodes", move_log);
   add_async("POST", "/cluster/v1/certificate/renew", access::administrator,
-            "A new key and certificate for this node, without restart",
+            "Replaces this node's key and certificate without a restart",
             [](const node_ports& ports, const routed_request& r) {
               return change_cluster(ports, r, "cluster.renew", ports.node,
                                     ports.cluster->renew_certificate());
             });
   add_async("POST", "/cluster/v1/data-key/rotate", access::administrator,
-            "Makes a new data key for the cluster, under which every secret is then sealed anew",
+            "Creates a new data key for the cluster, and seals every secret again with it",
             rotate_data_key);
 }
 

@@ -243,12 +243,12 @@ void node_api::add_config_routes() {
   add_async("GET", "/config/v1/status", access::consumer,
             "Revision and fingerprint of the configuration", show_config_status);
   add_async("POST", protocol::config_batch_path, access::administrator,
-            "Writes and erases several objects, all or none", write_batch, true);
+            "Writes and erases several objects atomically", write_batch, true);
   add_async("GET", "/config/v1/{kind}", access::auditor,
-            "All objects of a kind, by name; ?after=NAME&limit=N for a page", list_config);
+            "Lists the objects of one kind by name, in pages", list_config);
   add_async("GET", "/config/v1/{kind}/{name}", access::auditor, "One object", read_config);
   add_async("PUT", "/config/v1/{kind}/{name}", access::administrator,
-            "Creates or replaces an object; If-Match: revision, If-None-Match: * to create only",
+            "Creates or replaces an object; honours If-Match and If-None-Match",
             [](const node_ports& ports, const routed_request& r) {
               const bool creates = r.request.header_value("If-None-Match") == "*";
               return write_config(ports, r, creates ? config_action::create : config_action::put);

@@ -378,21 +378,21 @@ async<http::response> withdraw_boot(const node_ports& ports, const routed_reques
 
 void node_api::add_host_boot_routes() {
   const std::string host = "/attestation/v1/hosts/{host}";
-  add_async(
-      "POST", host + "/approve", access::administrator,
-      "Accepts the boot that the host was refused for, of this host alone; {\"change\": TEXT, "
-      "\"image\": NAME}: only if it still differs so",
-      approve_boot);
+  add_async("POST", host + "/approve", access::administrator,
+            "Approves the waiting boot for this host only; `change` and `image`, if given, must "
+            "still match that boot",
+            approve_boot);
   add_async("GET", host + "/approval", access::auditor,
             "The host's waiting boot, and the providers that admit it before and after an approval",
             show_approval);
   add_async("POST", host + "/reject", access::administrator,
-            R"(Rejects the host's waiting boot; {"reason": TEXT, "boot": ID})", reject_boot);
+            "Rejects the host's waiting boot with a `reason`; `boot`, if given, must be its id",
+            reject_boot);
   add_async("POST", host + "/approve-rollback", access::administrator,
-            R"(Accepts an older state of the host's TPM once; {"overrule": true}: even of a clone)",
+            "Accepts an older state of the host's TPM once; a clone also needs `overrule`",
             approve_rollback);
   add_async("DELETE", host + "/boots/{id}", access::administrator,
-            "Withdraws a boot that is accepted of the host alone; tokens for it end at once",
+            "Withdraws a boot that was approved for this host, and invalidates its tokens",
             withdraw_boot);
 }
 

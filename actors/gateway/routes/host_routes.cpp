@@ -113,14 +113,11 @@ async<http::response> forget(const node_ports& ports, const routed_request& r) {
 void node_api::add_host_routes() {
   const std::string base = "/attestation/v1/hosts";
   const auto trust = std::make_shared<const attestation::trust_source>();
-  add_async(
-      "GET", base, access::auditor,
-      "Hosts that attested to this node, by id; ?after=ID&limit=N for a page; "
-      "?brief=true leaves out keys and boots; ?bulk=true gives up to 20,000 short rows instead; "
-      "with=FACT=VALUE and without=FACT=VALUE judge each boot; ?facts=main adds its main facts",
-      [trust](const node_ports& ports, const routed_request& r) {
-        return list_hosts(ports, r, *trust);
-      });
+  add_async("GET", base, access::auditor,
+            "Lists the hosts that have attested to this node by id, in pages",
+            [trust](const node_ports& ports, const routed_request& r) {
+              return list_hosts(ports, r, *trust);
+            });
   add("GET", base + "/{host}", access::auditor, "The last verdict on a host, and its binding",
       [this, trust](const routed_request& r) -> result<bj::object> {
         const auto& host = r.path.at("host");
@@ -141,9 +138,10 @@ void node_api::add_host_routes() {
   add_async("GET", base + "/{host}/explain", access::auditor,
             "The host's last boot, compared with every image, event by event", explain_boot);
   add_async("DELETE", base + "/{host}", access::administrator,
-            "Forgets a host: binding, record and evidence; it may then be bound anew", forget);
+            "Deletes a host's binding, record and evidence, so that it can be bound again", forget);
   add_question("/attestation/v1/simulate",
-               "Judges the kept evidence of all hosts as if these changes had been made", simulate);
+               "Appraises the stored evidence of all hosts as if the given changes had been made",
+               simulate);
   add("GET", "/attestation/v1/images", access::auditor,
       "When a host was last attested with each image", [this](const routed_request&) {
         const auto times = ports_.hosts->images_last_attested();

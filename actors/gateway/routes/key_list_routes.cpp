@@ -106,7 +106,7 @@ async<http::response> change_key_policy(const node_ports& ports, const routed_re
 void node_api::add_key_list_routes() {
   add_async(
       "GET", protocol::key_list_path, access::auditor,
-      "The keys with which people and coordinators get in, and the rules for them",
+      "Lists the accepted keys of people and coordinators, and the rules for them",
       [](const node_ports& ports, const routed_request&) -> async<http::response> {
         co_return shown_key_list(ports);
       },
@@ -114,7 +114,7 @@ void node_api::add_key_list_routes() {
   add_async("PUT", protocol::key_list_path, access::administrator,
             "Closes the list of accepted keys, or changes its other rules", change_key_policy,
             true);
-  add_question(protocol::key_uses_path, "Takes the keys that a coordinator has seen in use",
+  add_question(protocol::key_uses_path, "Records which keys a coordinator has seen in use",
                take_key_uses, true);
 }
 

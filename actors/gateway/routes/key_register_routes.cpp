@@ -63,7 +63,7 @@ void node_api::add_key_register_routes() {
         return {};
       });
   add("POST", keyprovider::register_moves_path, access::administrator,
-      R"({"from": HOST, "to": HOST}: moves the entries of a host to another name)",
+      "Moves the register's entries from the host in `from` to the host in `to`",
       [this](routed_request& r, const http::responder& respond) -> result<void> {
         auto wanted = protocol::decode<keyprovider::register_move>(
             json::parsed_object(r.request.body).value_or(boost::json::object()));
@@ -81,7 +81,7 @@ void node_api::add_key_register_routes() {
       });
   // The handler checks the caller, because nodes are not principals.
   add("POST", keyprovider::register_copies_path, access::open,
-      "Another node of the cluster sends entries of its register of keys",
+      "Receives entries from another node's register of keys",
       [this](routed_request& r, const http::responder& respond) -> result<void> {
         if (r.request.peer && !ports_.audit_copies.member_with(r.request.peer).empty())
           ports_.key_register.receive(std::move(r.request.body), answer_register_document(respond));

@@ -75,17 +75,15 @@ void node_api::add_key_routes() {
                            answer_with<std::vector<provider_status>>(respond, encode_providers));
               });
   add_key_call("generate",
-               "A fresh key: its ciphertext, and the key as a JWE to the token's transport key",
+               "Creates a key, and returns it as a ciphertext and as a JWE for the transport key",
                decode_generate, encode_generated);
-  add_key_call("decrypt", "The key of a ciphertext, as a JWE to the token's transport key",
+  add_key_call("decrypt", "Returns the key in a ciphertext as a JWE for the transport key",
                decode_decrypt, encode_decrypted);
-  add_key_call("encrypt",
-               "The ciphertext of a key of the host's own, which comes as a JWE to the encryption "
-               "key",
+  add_key_call("encrypt", "Returns the ciphertext of a key that the host supplies as a JWE",
                decode_encrypt, encode_encrypted);
-  add_key_call("rewrap", "Up to 1,000 ciphertexts, each brought under the present primary key",
+  add_key_call("rewrap", "Wraps up to 1,000 ciphertexts again with the current primary key",
                decode_rewrap, encode_rewrapped);
-  add_key_call("report", "Up to 1,000 ciphertexts, each verified and put into the register of keys",
+  add_key_call("report", "Verifies up to 1,000 ciphertexts and adds them to the register of keys",
                decode_report, encode_rewrapped);
   add_service("POST", keyprovider::own_keys_path,
               "The bearer's own entries in the register of keys, by file or context",
@@ -99,18 +97,19 @@ void node_api::add_key_routes() {
                                              answer_with<std::string>(respond, std::identity()));
                 return {};
               });
-  add_service("POST", std::string(protocol::uploads_path) + "{call}",
-              "Takes a package with its signed index from the bearer: missing, offer or part",
-              [this](const routed_request& r, const http::responder& respond) -> result<void> {
-                if (r.request.body.size() > protocol::upload_body_bytes_max)
-                  return make_error(errc::too_large, "expected a body of at most 1 MiB");
-                ports_.upload({key_caller_of(r.request), r.path.at("call"),
-                               std::string(r.request.body.view())},
-                              answer_with<std::string>(respond, std::identity()));
-                return {};
-              });
+  add_service(
+      "POST", std::string(protocol::uploads_path) + "{call}",
+      "Receives a package and its signed index from a host; {call} is missing, offer or part",
+      [this](const routed_request& r, const http::responder& respond) -> result<void> {
+        if (r.request.body.size() > protocol::upload_body_bytes_max)
+          return make_error(errc::too_large, "expected a body of at most 1 MiB");
+        ports_.upload(
+            {key_caller_of(r.request), r.path.at("call"), std::string(r.request.body.view())},
+            answer_with<std::string>(respond, std::identity()));
+        return {};
+      });
   add_service("POST", login_tokens_path,
-              "A short-lived token with which the bearer logs in to another service",
+              "Issues a short-lived token with which the host logs in to another service",
               [this](const routed_request& r, const http::responder& respond) -> result<void> {
                 CUSTOS_TRY(auto request, decode_login_request(r.request.body));
                 request.caller = key_caller_of(r.request);
@@ -118,10 +117,10 @@ void node_api::add_key_routes() {
                            answer_with<login_token_issued>(respond, encode_login_token));
               });
   add("GET", "/keys/v1/encryption-key", access::open,
-      "The key that hosts encrypt key material of their own to (RFC 7517)",
+      "The public key to which hosts encrypt the keys that they supply (RFC 7517)",
       [this](const routed_request&) { return ports_.keys->encryption_key(); });
   add("GET", "/keys/v1/admin/providers/{provider}/uses", access::auditor,
-      "How often each primary key was needed on this node, and when last",
+      "How often this node has used each primary key, and when it last did",
       [this](routed_request& r, const http::responder& respond) -> result<void> {
         const auto provider = r.path.at("provider");
         const auto done = answer_with<std::string>(respond, std::identity());

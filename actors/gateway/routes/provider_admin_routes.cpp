@@ -54,13 +54,15 @@ async<http::response> show_provider(const node_ports& ports, const routed_reques
 void node_api::add_provider_admin_routes() {
   const std::string base = "/keys/v1/admin/providers/{provider}";
   add_async("POST", base + "/client-certificate", access::administrator,
-            "Makes a client key pair; the private key is answered sealed", new_client_certificate);
+            "Creates a client key pair, and returns the private key sealed",
+            new_client_certificate);
   add_async("POST", base + "/primary-key", access::administrator,
             "Creates and activates an AES-256 key on the key server", new_primary_key);
-  add_async("GET", base + "/peer-certificates", access::auditor, "What the key servers present now",
-            show_peer_certificates);
+  add_async("GET", base + "/peer-certificates", access::auditor,
+            "The certificates that the key servers currently send", show_peer_certificates);
   add_async("GET", base + "/status", access::auditor,
-            "Health of the key servers, both halves of the trust", show_provider);
+            "The health of the key servers, and whether they and this node trust each other",
+            show_provider);
 }
 
 } // namespace custos::gateway

@@ -61,7 +61,7 @@ result<crypto::secret_bytes> secret_of(crypto::wiped_text& body, std::size_t bod
 
 void node_api::add_provider_secret_routes() {
   add("POST", base + "/native-key", access::administrator,
-      "Makes a primary key for a native provider; it is answered sealed",
+      "Creates a primary key for a native provider, and returns it sealed",
       [this](const routed_request& r) -> result<http::response> {
         r.records_itself();
         const auto& provider = r.path.at("provider");
@@ -80,7 +80,7 @@ void node_api::add_provider_secret_routes() {
                            201);
       });
   add("POST", base + "/match-private-key", access::administrator,
-      "Which of several sealed private keys a client certificate is for",
+      "Finds the sealed private key that belongs to a client certificate",
       [this](const routed_request& r) -> result<bj::object> {
         CUSTOS_TRY(const auto asked, match_question_of(r.request.body));
         CUSTOS_TRY(const auto found,

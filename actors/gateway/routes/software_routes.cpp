@@ -73,12 +73,10 @@ async<> check_spares_root_disks(const node_ports& ports, object_kind kind, std::
 
 void node_api::add_software_routes() {
   add_async("GET", protocol::software_hosts_path, access::auditor,
-            "The software of the hosts that this node has accepted; after, limit, host, brief, "
-            "and package and version for who has run it",
+            "Lists the software of the hosts that this node has accepted, in pages",
             show_software_hosts);
   add_async("GET", protocol::software_packages_path, access::auditor,
-            "The packages in the catalogue; after, limit, package and version", show_packages,
-            true);
+            "Lists the packages in the catalogue, in pages", show_packages, true);
 }
 
 } // namespace custos::gateway

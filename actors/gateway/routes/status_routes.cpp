@@ -188,13 +188,12 @@ void node_api::add_consumer_routes() {
 
 void node_api::add_status_routes() {
   add("GET", "/attestation/v1/admin/status", access::auditor,
-      "Whether this node attests hosts as it should", [this](const routed_request&) {
+      "The health of this node's attestation service", [this](const routed_request&) {
         const auto config = ports_.config->load();
         return judge_attestation(ports_, *config).told(*config);
       });
   add_async("GET", "/keys/v1/admin/status", access::auditor,
-            "Whether this node releases keys as it should, with the status of every provider",
-            show_key_service);
+            "The health of this node's key service and of every provider", show_key_service);
 }
 
 } // namespace custos::gateway

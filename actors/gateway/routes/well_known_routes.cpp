@@ -39,7 +39,7 @@ void node_api::add_well_known_routes() {
       [this](const routed_request&) {
         return bj::object{{"has_bound_root", ports_.has_bound_root()}};
       });
-  add("GET", "/openapi.json", access::open, "This API",
+  add("GET", "/openapi.json", access::open, "The OpenAPI document of this API",
       [this](const routed_request&) { return router_.openapi("Custos node"); });
   add("GET", "/cluster/v1/ca.pem", access::open, "The cluster's certificate authority",
       [this](const routed_request&) {

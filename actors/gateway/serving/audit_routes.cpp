@@ -12,7 +12,7 @@ void add_audit_reads(router& to, const std::string& base, const audit_source& fr
     };
   };
   to.add({"GET", base + "/records", access::auditor,
-          "Records of the audit log: after, limit, actor, action, outcome, since, until",
+          "Records from this server's audit log, in pages",
           [from, refuse, answer](routed_request&& r, const http::responder& respond) {
             auto query = audit::query_of(r.request.query);
             if (!query)
