@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Compares README.md and the pages below docs/ with the programs' own help: commands, options, their values
-and defaults, folders, exit codes and metrics. Also checks the manual's size, its links, and the paths by
+and defaults, folders, exit codes and metrics. Also checks the manual's links, and the paths by
 which other files name its pages. Run by ctest; --binaries is the folder of the programs."""
 
 import dataclasses

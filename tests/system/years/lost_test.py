@@ -175,7 +175,7 @@ custos audit export --site > audit-records""")
         self.run_on("n3", f"cd {TPM_FOLDER}{POWER_OFF}{BOOT.format(kernel=2)}")
         self.site.systemctl("restart", SERVERS)
         self.check_site()
-        self.follow("Power for all servers")
+        self.follow("All servers have lost power")
 
     def fill_a_disk(self):
         self.run_on("n2", f"""systemctl stop custos-node; mv {NODE_DATA} moved; mkdir {NODE_DATA}
@@ -193,7 +193,7 @@ fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "
                          done.returncode == 1 and "2 of 3 nodes" in done.stdout)
         self.wait_result(LAPTOP, f"custos cluster token --node {node_url('n2')}", fails_or_fill_again)
         self.check_host()
-        self.assertIn("filler", self.follow("Free space on a server"))
+        self.assertIn("filler", self.follow("A server's disk is full"))
         self.run_on("n2", f"rm {NODE_DATA}/filler")
         self.check_site()
 
@@ -202,7 +202,7 @@ fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "
         self.wait_success(LAPTOP, f"custos host-group create later --hosts {HOST}")
         self.run_on("n1", f"systemctl stop custos-node; rm -r {NODE_DATA}; mv old {NODE_DATA}\n"
                           "systemctl start custos-node")
-        self.follow("A server's latest state")
+        self.follow("A server has returned to a snapshot")
         self.assertIn("later", str(self.site.ask_node("n1", "/config/v1/host-groups")))
 
     def cut_a_node_off(self):
@@ -210,7 +210,7 @@ fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "
         self.run_on("n2", routes % ("add", "add"))
         self.wait_result(LAPTOP, f"custos host quarantine {HOST} on",
                          lambda done: "n2 has not confirmed" in done.stderr)
-        self.follow("Contact with a node during a quarantine")
+        self.follow("A quarantine does not reach a node")
         self.assert_fails(HOST, GET_KEY, "quarantine")
         self.run_on("n2", routes % ("del", "del") + "; systemctl start custos-node")
         self.wait_success(LAPTOP, f"custos host quarantine {HOST} off")
@@ -223,12 +223,12 @@ fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "
         self.cut_a_node_off()
 
     def test_a_laptop_and_then_a_server_are_stolen(self):
-        token = max(self.follow("The administrator's machine").split(), key=len)
+        token = max(self.follow("The administrator's machine is lost").split(), key=len)
         self.assert_fails(LAPTOP, "custos host list", "client certificate")
         self.run_on(LAPTOP, f"rm -r .config; custos login {token}; cp secret {SECRET}")
         self.site.renew("n1")
         self.site.wait_answer("coordinator list")
-        self.follow("A server or a backup, to a thief")
+        self.follow("A server or a backup was stolen")
         self.check_host()
         self.take_last_nights_backup()
         self.assert_fails(LAPTOP, "custos backup verify backups/*-cluster.* --passphrase-file secret",
@@ -245,7 +245,7 @@ fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "
             self.copy("n3", "/etc/custos/root", other)
         self.assertIn("power cut", self.run_on("n3", "custos-host check-boot", check=False).stdout)
         self.run_on("n3", "cryptsetup open --test-passphrase root < root.recovery")
-        self.follow("The keys of the servers' own disks")
+        self.follow("The servers cannot unlock their own disks")
         self.assertFalse(self.site.ask_node("n3", "/cluster/v1/machine")["has_bound_root"])
 
     def test_nothing_depends_on_a_server_in_the_end(self):
@@ -260,7 +260,7 @@ fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "
         for disk in ("root", "data"):
             self.copy(HOST, disk, LAPTOP)
             self.run_on(LAPTOP, f"rm -f disk.key; ln -sf ~/{disk} /dev/sdb2")
-            self.follow("Everything but one disk and a backup")
+            self.follow("Only a disk and a backup are left")
             self.assertEqual(independent_reader.open_volume(sections, (home / disk).read_bytes()),
                              (home / "disk.key").read_bytes())
         self.bring_backups(HOST)
