@@ -24,10 +24,24 @@ struct backup_night {
   bool is_stored = false; ///< Both files were written and read back.
   std::string problem;    ///< If the files are stored, a later step such as the hook has failed.
   bool is_hook_running = false; ///< Another report follows, unless the program is ended first.
-  bool is_copied = false; ///< Both files are at the site's destination, or a hook has succeeded.
+  bool is_copied = false;  ///< Both files are at the site's destination, or a hook has succeeded.
+  bool is_awaited = false; ///< The server has never reported, and `at` is when the wait began.
   friend bool operator==(const backup_night&, const backup_night&) = default;
 };
 BOOST_DESCRIBE_STRUCT(backup_night, (),
-                      (server, at, is_stored, problem, is_hook_running, is_copied))
+                      (server, at, is_stored, problem, is_hook_running, is_copied, is_awaited))
+
+/// The outcome of `custos backup rehearse`, as that command has reported it.
+struct backup_rehearsal {
+  std::int64_t at = 0; ///< The coordinator sets this from its own clock.
+  std::string by = {}; ///< The coordinator sets this from the caller.
+  std::int64_t backup_created = 0;
+  std::int64_t opened = 0, failed = 0, not_tried = 0; ///< Numbers of keys.
+  bool is_remote = false;                             ///< The backup was read from S3 or SFTP.
+  bool has_passed = false;
+  friend bool operator==(const backup_rehearsal&, const backup_rehearsal&) = default;
+};
+BOOST_DESCRIBE_STRUCT(backup_rehearsal, (),
+                      (at, by, backup_created, opened, failed, not_tried, is_remote, has_passed))
 
 } // namespace custos::protocol

@@ -102,9 +102,11 @@ struct daily_backups_overview {
   std::optional<std::string> destination = {}; ///< The URL to which the servers copy backups.
   /// When a backup last left the servers, or 0. An earlier release sends none.
   std::optional<std::int64_t> last_copy = {};
+  std::optional<backup_rehearsal> last_rehearsal = {};
 };
 BOOST_DESCRIBE_STRUCT(daily_backups_overview, (),
-                      (are_on, secret_on, nights, secret_on_removed, destination, last_copy))
+                      (are_on, secret_on, nights, secret_on_removed, destination, last_copy,
+                       last_rehearsal))
 
 /// A coordinator's key that lies on a server, although no coordinator uses it.
 struct stray_key {

@@ -50,7 +50,7 @@ result<coordinator::token_keys> keys_in_answer(const coordinator::token_issuer& 
 } // namespace
 
 coordinator_access::coordinator_access(http::io_pool& pool, clock_source now)
-    : calls_(pool), now_(std::move(now)), slow_(slow_threads, waiting_max) {}
+    : calls_(pool), now_(std::move(now)), slow_(slow_threads, waiting_max), provider_(pool) {}
 
 coordinator_access::~coordinator_access() {
   stop();
@@ -142,6 +142,7 @@ coordinator::access_control coordinator_access::control() {
   out.sessions = sessions_;
   out.issuers = issuers_;
   out.compute = [this](std::function<void()> work) { return slow_.try_post(std::move(work)); };
+  out.call_provider = std::bind_front(&provider_client::send, &provider_);
   return out;
 }
 
@@ -153,6 +154,7 @@ void coordinator_access::stop() {
       one.timer.reset();
   }
   slow_.stop();
+  provider_.stop();
 }
 
 } // namespace custos::runtime

@@ -7,6 +7,7 @@
 #include "adapters/rocksdb/kv_store.hpp"
 #include "adapters/worker/worker.hpp"
 #include "messages/clock.hpp"
+#include "runtime/coordinator/provider_client.hpp"
 
 #include <memory>
 #include <mutex>
@@ -54,6 +55,7 @@ private:
   http::io_pool& calls_;
   clock_source now_;
   worker slow_;
+  provider_client provider_;
   std::shared_ptr<coordinator::administrators> certified_;
   std::shared_ptr<coordinator::accounts> users_;
   std::shared_ptr<coordinator::session_table> sessions_;

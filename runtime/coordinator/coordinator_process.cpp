@@ -6,6 +6,7 @@
 #include "actors/coordinator/api/openapi.hpp"
 #include "actors/coordinator/browsers/browser_calls.hpp"
 #include "actors/coordinator/coordinator_actor.hpp"
+#include "actors/coordinator/people/sign_in_routes.hpp"
 #include "actors/coordinator/rekey/key_history.hpp"
 #include "actors/coordinator/servers/backup_destination.hpp"
 #include "actors/coordinator/status/finding_board.hpp"
@@ -261,6 +262,7 @@ coordinator::coordinator_ports coordinator_process::ports() {
   p.anchors = anchors;
   p.access = access->control();
   p.access.keys = key_lists;
+  p.access.sign_in_issuer = [kept = known] { return kept->recovery().sign_in.issuer; };
   p.principals = [known = p.access.certified] { return known->principals(); };
   p.own = principal;
   p.server_certificate = server_certificate;
@@ -294,6 +296,8 @@ coordinator::coordinator_dependencies coordinator_process::dependencies() {
     seal_second_factors(in);
     if (const auto sealed = coordinator::seal_destination_again(in); !sealed)
       log_warning("coordinator.destination_not_sealed", {{"detail", sealed.failure().message}});
+    if (const auto sealed = coordinator::seal_client_secret_again(in); !sealed)
+      log_warning("coordinator.client_secret_not_sealed", {{"detail", sealed.failure().message}});
     clients->outbound().forget_removed();
   };
   given.announce = [this] { announce_coordinators(); };

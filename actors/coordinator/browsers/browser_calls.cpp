@@ -18,8 +18,10 @@ const std::string cookie_rules = "; Path=/; Secure; HttpOnly; SameSite=Strict";
 
 bool wants_cookie(const http::request& r) {
   const auto given = r.query.find("cookie");
-  return r.method == "POST" && r.path == "/api/session" && given != r.query.end() &&
-         given->second == "true";
+  const bool makes_session = r.path == "/api/session" || r.path == "/api/custos/v1/invitations" ||
+                             r.path == "/api/custos/v1/account/credentials" ||
+                             r.path == "/api/custos/v1/sign-in/sessions";
+  return r.method == "POST" && makes_session && given != r.query.end() && given->second == "true";
 }
 
 /// False: the call has no such cookie, or says by a header who calls.
@@ -56,7 +58,7 @@ http::response for_browser(http::response r, const browser_call& call) {
     r.headers.push_back({"Set-Cookie", session_cookie + "=" + id + cookie_rules});
     r.status = 204;
     r.body.clear();
-  } else if (call.has_cookie && (call.logs_out || r.status == 401)) {
+  } else if (call.has_cookie && (call.logs_out || (r.status == 401 && !call.logs_in))) {
     r.headers.push_back({"Set-Cookie", session_cookie + "=; Max-Age=0" + cookie_rules});
   }
   return r;

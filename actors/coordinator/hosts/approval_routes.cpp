@@ -255,7 +255,12 @@ later<void> attest_now(const rooms& in, const call& c, bj::object& answer) {
   }
   const auto status = co_await attest_host(in, c, *host);
   answer[name_of<&approval::attested>] = status && status->state == "attested";
-  if (const auto why = status ? status->error : status.failure().message; !why.empty())
+  const bool is_away = !status && (status.failure().code == errc::unavailable ||
+                                   status.failure().code == errc::timeout);
+  if (is_away) // That is usual for a host that waits in its initramfs.
+    answer[name_of<&approval::details>] =
+        "it is not connected now, and attests when it starts or next tries";
+  else if (const auto why = status ? status->error : status.failure().message; !why.empty())
     answer[name_of<&approval::details>] = why;
 }
 
@@ -268,20 +273,20 @@ void add_approval_operations(operations& to, const rooms& in, const std::string&
   to.change(
       {"POST", host + "/approve", "custos:Hosts.approve", decides,
        "Accepts the boot that a host was refused for, of this host alone, and lets it attest; "
-       R"({"change": TEXT, "image": NAME, "boot": ID}: only if it still differs so; )"
-       R"({"overrule": true}: even if it was rejected)",
+       "with `change`, `image` or `boot`, only if it still has those; "
+       "with `overrule`, even if it was rejected",
        200, false},
       decision_body_of,
       [&in](call& c, const bj::object& body) { return approve_waiting_boot(in, c, body); });
   to.change(
       {"POST", host + "/reject", "custos:Hosts.reject", decides,
-       R"(Rejects the host's waiting boot; {"reason": TEXT, "boot": ID}: only if it still waits with that)",
+       "Rejects the host's waiting boot for a `reason`; with `boot`, only if that one still waits",
        200, false},
       decision_body_of, reject_waiting_boot);
   to.change({"POST", host + "/approve-rollback", "custos:Hosts.approveRollback",
              privilege::manage_trusted_hosts,
              "Accepts that a host has returned to a snapshot, and lets it attest; "
-             R"({"overrule": true}: even if a second machine has attested with its TPM)",
+             "with `overrule`, even if a second machine has attested with its TPM",
              200, false},
             decision_body_of,
             [&in](call& c, const bj::object& body) { return approve_rollback(in, c, body); });

@@ -170,6 +170,14 @@ result<host_tokens::redeemed> host_tokens::redeem(byte_view secret,
                   found->second.limits};
 }
 
+std::optional<host_token> host_tokens::find_invitation(byte_view secret, std::int64_t now) const {
+  const auto found = tokens_.find(stored_key(secret));
+  if (found == tokens_.end() || found->second.expires <= now || !found->second.used_by.empty() ||
+      found->second.administrator.empty())
+    return std::nullopt;
+  return found->second;
+}
+
 std::map<std::string, host_token> host_tokens::list(std::int64_t now) {
   std::map<std::string, host_token> out;
   for (const auto& [key, token] : tokens_)

@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -78,6 +79,8 @@ public:
   /// it has expired, or is used up. The use must have no effect before save_uses() has succeeded.
   result<redeemed> redeem(byte_view secret, const crypto::sha256_digest& certificate,
                           std::int64_t now, token_kind kind = token_kind::host);
+  /// Returns the login token with this secret, or nullopt unless it can still be used.
+  [[nodiscard]] std::optional<host_token> find_invitation(byte_view secret, std::int64_t now) const;
   /// Returns the tokens that have not expired, by id. An id reveals nothing about the secret.
   std::map<std::string, host_token> list(std::int64_t now);
   /// Deletes the token with this id. Fails with errc::not_found if there is none.

@@ -180,6 +180,11 @@ result<void> inventory::load_one(state& into, const rocksdb::kv_entry& entry) {
     into.recovery.destination = json::text_of(whole, "destination");
     into.recovery.sealed_destination = json::text_of(whole, "sealed_destination");
     into.recovery.last_copy = json::number_of(whole, "last_copy");
+    into.recovery.last_rehearsal =
+        protocol::decode<protocol::backup_rehearsal>(json::object_of(whole, "last_rehearsal"));
+    into.recovery.sign_in =
+        protocol::decode<protocol::sign_in_setting>(json::object_of(whole, "sign_in"));
+    into.recovery.sealed_client_secret = json::text_of(whole, "sealed_client_secret");
     for (const auto& item : json::array_of(whole, "nights")) {
       const auto night = protocol::decode<protocol::backup_night>(json::object_in(item));
       into.recovery.nights[night.server] = night;
@@ -525,6 +530,9 @@ result<void> inventory::save_self(const std::string& id, recovery_setting recove
       {"destination", recovery.destination},
       {"sealed_destination", recovery.sealed_destination},
       {"last_copy", recovery.last_copy},
+      {"last_rehearsal", protocol::encode(recovery.last_rehearsal)},
+      {"sign_in", protocol::encode(recovery.sign_in)},
+      {"sealed_client_secret", recovery.sealed_client_secret},
       {"recovery_key", recovery.public_key},
       {"secret_on", bj::array(recovery.secret_on.begin(), recovery.secret_on.end())}};
   CUSTOS_CHECK(save(std::string(self_key), bj::serialize(self)));

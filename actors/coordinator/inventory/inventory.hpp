@@ -12,6 +12,7 @@
 #include "messages/error.hpp"
 #include "messages/object_index.hpp"
 #include "messages/protocol/backup_night.hpp"
+#include "messages/protocol/sign_in.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -72,7 +73,7 @@ struct desired_services {
   std::uint64_t minimum_revision = 0;
 };
 
-/// The key to which the site's backups are encrypted.
+/// The site's settings for backups and for signing in.
 struct recovery_setting {
   std::string public_key;          ///< PEM. It is empty while daily backups are off.
   std::set<std::string> secret_on; ///< The servers that have a backup's passphrase on their disk.
@@ -83,6 +84,9 @@ struct recovery_setting {
   std::string destination = {};        ///< The URL to which the servers copy backups.
   std::string sealed_destination = {}; ///< The same place with its credentials.
   std::int64_t last_copy = 0;          ///< When a server last copied one, in unix seconds.
+  protocol::backup_rehearsal last_rehearsal = {};
+  protocol::sign_in_setting sign_in = {};
+  std::string sealed_client_secret = {}; ///< It is empty if the provider has issued none.
   friend bool operator==(const recovery_setting&, const recovery_setting&) = default;
 };
 

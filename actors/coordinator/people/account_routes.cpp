@@ -216,7 +216,7 @@ void add_role_operations(operations& to, const rooms& in) {
             co_return list;
           });
   to.act({"PUT", roles_path + "/{role}", "role.put", p::manage_users,
-          "Makes a role, or sets its privileges; counts from the next call of whoever has it"},
+          "Makes a role, or sets its privileges; its users have them from their next call"},
          read_privileges, [&in](call& c, const privilege_set& may) -> async<reply> {
            c.note_change("privileges", recorded_privileges(*in.access.users, c.at("role")),
                          privilege_names(may));

@@ -14,6 +14,7 @@
 #include "actors/gateway/serving/call_record.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/causes.hpp"
 #include "messages/clock.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/configuration/editable.hpp"
@@ -238,7 +239,8 @@ async<reply> remove_administrator(const rooms& in, call& c) {
   }
   CUSTOS_CO_TRY(const bool was_there, co_await end_access(in, c, nodes, name));
   if (!was_there && !c.runs_again())
-    co_return no_such("name");
+    co_return no_such_object("name", "nobody named " + name +
+                                         " has access. `custos admin list` shows who has");
   auto warnings = co_await nodes_that_may_accept(in, name);
   const auto ended = co_await nodes->read_if_there("withdrawals", name);
   if (!ended || ended->empty())
@@ -283,7 +285,10 @@ async<bool> end_access_at(const rooms& in, const cluster_nodes& nodes, const std
 result<new_administrator> person_with_role(std::string name, std::string_view word,
                                            std::string csr) {
   if (!is_object_name(name))
-    return bad_object_name("/name");
+    return field_error(errc::invalid_argument, "/name",
+                       "\"" + name +
+                           "\" cannot be used. Choose a name of A-Z a-z 0-9 . _ - that begins with "
+                           "a letter or digit");
   CUSTOS_CHECK(check_not_reserved(name));
   if (name.size() > crypto::common_name_chars_max)
     return field_error(errc::invalid_argument, "/name",
@@ -364,7 +369,10 @@ async<bool> needs_new_key(const rooms& in, const cluster_nodes& nodes,
     has_lapsed_key = has_lapsed_key || key.owner == given.name;
   }
   const auto role = role_at_coordinator(in, given.name);
-  if (role == no_role || !(list.policy.closed || has_lost_key || has_lapsed_key))
+  const auto all = in.access.certified->given();
+  const auto access = all.find(given.name);
+  const bool never_had_key = access != all.end() && access->second.certificate_expires == 0;
+  if (role == no_role || !(list.policy.closed || has_lost_key || has_lapsed_key || never_had_key))
     co_return false;
   if (role != (given.is_operator ? operator_word : role_name(given.may)))
     co_return field_error(errc::already_exists, "/role",
@@ -430,6 +438,24 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
                        {"certificate", *pem},
                        {"certificate_expires", timestamp(certificate.not_after())},
                        {"accepted_by_coordinator", accepted}};
+}
+
+async<> add_person_without_key(const rooms& in, const cluster_nodes& nodes,
+                               const new_administrator& given) {
+  CUSTOS_CO_TRY(const auto known, co_await nodes.read_if_there(principal_kind, given.name));
+  if (!known.empty()) {
+    CUSTOS_CO_TRY(const bool needs_key, co_await needs_new_key(in, nodes, given));
+    if (needs_key)
+      co_return result<void>();
+    co_return make_error(errc::already_exists,
+                         given.name + " has a login already. For a password, run `custos password "
+                                      "--second-factor` where that login is stored");
+  }
+  const auto document = cluster::encode_object(principal{given.name, given.may});
+  CUSTOS_CO_CHECK(co_await nodes.create(principal_kind, given.name, bj::serialize(document)));
+  // A restore may have brought back the password of a former holder of this name.
+  CUSTOS_CO_CHECK(remove_password_of_login(in, given.name));
+  co_return in.access.certified->give(given.name, {given.may, in.now(), 0, given.is_operator});
 }
 
 async<bj::object> issue_login(const rooms& in, call& c, cluster_nodes nodes,

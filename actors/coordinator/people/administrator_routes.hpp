@@ -33,6 +33,11 @@ async<bool> needs_new_key(const rooms& in, const cluster_nodes& nodes,
 async<boost::json::object> add_administrator(const rooms& in, call& c, cluster_nodes nodes,
                                              const new_administrator& given);
 
+/// Gives the person a role without a key, for a password. It changes nothing for a person who has
+/// that role and needs a new key, and fails with errc::already_exists for any other known name.
+async<> add_person_without_key(const rooms& in, const cluster_nodes& nodes,
+                               const new_administrator& given);
+
 /// Adds an administrator, and returns everything that a stored login needs. Fails like
 /// add_administrator().
 async<boost::json::object> issue_login(const rooms& in, call& c, cluster_nodes nodes,

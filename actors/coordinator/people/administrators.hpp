@@ -28,7 +28,7 @@ inline constexpr std::size_t given_access_max = 10000;
 struct given_access {
   std::optional<role> may;              ///< nothing: taken away from one whom the options name
   std::int64_t since = 0;               ///< unix seconds
-  std::int64_t certificate_expires = 0; ///< unix seconds; 0: not known
+  std::int64_t certificate_expires = 0; ///< unix seconds; 0: none was issued
   bool is_operator = false;             ///< An auditor who also has the role of an operator.
 };
 

@@ -23,7 +23,7 @@ std::vector<std::string> access_control::roles_of(const local_user& user) const 
 result<void> access_control::check_may_have_session(const local_user& user) const {
   if (user.has_login && roles_of(user).empty())
     return unauthenticated("",
-                           "the access of " + user.name + " has ended. Ask for a new login token");
+                           "the access of " + user.name + " has ended. Ask for a new invitation");
   if (user.factor || !users->requires_second_factor())
     return {};
   return unauthenticated(
@@ -32,20 +32,22 @@ result<void> access_control::check_may_have_session(const local_user& user) cons
                               : "Ask an administrator to run `custos user second-factor`"));
 }
 
-result<privilege_set> access_control::privileges_of(std::string_view user) const {
-  CUSTOS_TRY(const auto found, users->user(user));
+result<privilege_set> access_control::privileges_of(const login_session& session) const {
+  if (session.is_from_provider())
+    return users->may({session.origin.role});
+  CUSTOS_TRY(const auto found, users->user(session.user));
   CUSTOS_CHECK(check_may_have_session(found));
   return users->may(roles_of(found));
 }
 
 result<caller> callers::by_session(std::string_view id, std::int64_t now) const {
   const auto session = known_.sessions->use(id, now);
-  const auto may = known_.privileges_of(session ? session->user : "");
+  const auto may = known_.privileges_of(session.value_or(login_session()));
   if (!session || !may)
     return unauthenticated(std::string(session_header),
                            "the session has ended, or there never was one");
   const auto user = known_.users->user(session->user);
-  return caller{session->user, *may, user && user->factor};
+  return caller{session->user, *may, session->is_from_provider() || (user && user->factor)};
 }
 
 result<caller> callers::by_token(std::string_view authorization, std::int64_t now) const {

@@ -34,13 +34,18 @@ struct access_control {
   std::shared_ptr<token_issuers> issuers;
   /// Runs what takes long, on a thread of its own; false: too much waits already.
   std::function<bool(std::function<void()>)> compute;
+  /// Sends a call to the sign-in provider, whose certificate `ca` or else a CA of this machine must
+  /// have issued. The callback runs once, on any thread.
+  std::function<void(const std::string& ca, http::call, http::client::callback)> call_provider;
+  /// Returns the issuer of the sign-in provider, or an empty text if the site has none.
+  std::function<std::string()> sign_in_issuer = [] { return std::string(); };
 
   /// Returns the roles of a user. For a user with a login, that is the role of its certificate.
   [[nodiscard]] std::vector<std::string> roles_of(const local_user& user) const;
   /// Fails if the user's login has ended, or if the user lacks a required second factor.
   [[nodiscard]] result<void> check_may_have_session(const local_user& user) const;
-  /// Returns the privileges of this user's sessions. Fails if the user may have no session.
-  [[nodiscard]] result<privilege_set> privileges_of(std::string_view user) const;
+  /// Returns the privileges of a session. Fails if its user may have no session.
+  [[nodiscard]] result<privilege_set> privileges_of(const login_session& session) const;
 };
 
 struct caller {

@@ -143,7 +143,8 @@ result<void> check_policy_change(const rooms& in, const call& c, const key_polic
                           in.own->connection_name + ". Give it such a certificate");
   const auto user = in.access.users->user(c.principal);
   const bool has_factor = user && user->factor && (user->has_login || !calls_by_certificate(c));
-  if (!has_factor && c.request.header_value("Authorization").empty())
+  if (!has_factor && c.request.header_value("Authorization").empty() &&
+      !is_name_at(in.access.sign_in_issuer(), c.principal))
     return make_error(errc::invalid_argument,
                       "this would lock you out, because " + c.principal +
                           " has no second factor. Run `custos password --second-factor`");
@@ -223,13 +224,13 @@ void add_key_list_operations(operations& to, const rooms& in) {
   to.read({"GET", policy, "", privilege::read_users, "The rules of the list of accepted keys"},
           [&in](call& c) { return show_key_policy(in, c); });
   to.act({"PATCH", policy, "custos:Administrators.setPolicy", privilege::manage_users,
-          R"({"closed", "lapse_days", "requires_code"}: changes the rules that it names)"},
+          "Changes those of `closed`, `lapse_days` and `requires_code` that the body has"},
          protocol::read_key_policy_change,
          [&in](call& c, const protocol::key_policy_change& change) {
            return set_key_policy(in, c, change);
          });
   to.act({"POST", "/custos/v1/caller/unlock", "custos:Administrators.unlock", any_caller,
-          R"({"code": DIGITS}: lets the caller's key make guarded calls for 15 minutes)"},
+          "Unlocks the caller's key for 15 minutes with the `code` of a second factor"},
          read_unlock_code,
          [&in](call& c, const std::string& code) { return unlock_key(in, c, code); });
 }

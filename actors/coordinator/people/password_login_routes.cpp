@@ -11,25 +11,6 @@ namespace bj = boost::json;
 
 namespace {
 
-/// Parses the body, and wipes it.
-result<json::object> take_secret_body(call& c) {
-  auto body = json::parse_secret_object(c.request.body, account_body_bytes_max);
-  c.request.body.clear();
-  return body;
-}
-
-/// Reads "secret". Fails if there is also a "code" that does not fit it. That code is used up.
-result<second_factor> read_new_factor(json::object& body, std::int64_t now) {
-  CUSTOS_TRY(auto secret, body.secret_string("secret", factor_secret_chars));
-  CUSTOS_TRY(auto factor, second_factor_of(std::move(secret)));
-  CUSTOS_TRY(const auto code, body.optional_string("code", factor_code_digits));
-  if (code && !try_code(factor, *code, now))
-    return field_error(
-        errc::invalid_argument, "/code",
-        "the code does not fit the secret. Check the secret in your app, and the clocks");
-  return factor;
-}
-
 bool has_session(const call& c) {
   return !c.request.header_value(session_header).empty();
 }
@@ -118,14 +99,33 @@ async<reply> set_login_policy(const rooms& in, call& c, bool is_required) {
 
 } // namespace
 
+result<json::object> take_secret_body(call& c) {
+  auto body = json::parse_secret_object(c.request.body, account_body_bytes_max);
+  c.request.body.clear();
+  return body;
+}
+
+result<second_factor> read_new_factor(json::object& body, std::int64_t now) {
+  CUSTOS_TRY(auto secret, body.secret_string("secret", factor_secret_chars));
+  CUSTOS_TRY(auto factor, second_factor_of(std::move(secret)));
+  CUSTOS_TRY(const auto code, body.optional_string("code", factor_code_digits));
+  if (code && !try_code(factor, *code, now))
+    return field_error(errc::invalid_argument, "/code",
+                       "the code does not fit the secret. Type the six digits that your app shows "
+                       "for it now, and check the clock of your phone");
+  return factor;
+}
+
 void add_password_login_operations(operations& to, const rooms& in) {
   to.act({"PUT", "/custos/v1/caller/password", "user.set_own_password", any_caller,
-          R"({"password": TEXT, "secret": optional}: sets them for the caller's certificate)"},
+          "Sets the `password` of the caller's certificate, and optionally the `secret` of a "
+          "second factor"},
          [&in](call& c) { return set_own_password(in, c); });
   const auto factor = users_path + "/{user}/second-factor";
   const auto change = [&in](call& c) { return change_second_factor(in, c); };
   to.act({"PUT", factor, "user.set_second_factor", privilege::manage_users,
-          R"({"secret": BASE32, "code": optional}: sets a second factor; ends the sessions)"},
+          "Sets a second factor from a `secret` in base32 and an optional first `code`; ends the "
+          "user's sessions"},
          change);
   to.act({"DELETE", factor, "user.remove_second_factor", privilege::manage_users,
           "Removes a user's second factor; ends their sessions"},
@@ -137,7 +137,7 @@ void add_password_login_operations(operations& to, const rooms& in) {
         co_return bj::object{{"require_second_factor", in.access.users->requires_second_factor()}};
       });
   to.act({"PUT", policy, "user.set_login_policy", privilege::manage_users,
-          R"({"require_second_factor": true}: refuses users who have none)"},
+          "Sets `require_second_factor`, which refuses users who have none"},
          read_login_policy,
          [&in](call& c, bool is_required) { return set_login_policy(in, c, is_required); });
 }

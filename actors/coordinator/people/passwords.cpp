@@ -57,8 +57,10 @@ result<void> read_password_costs(json::object& o, password_record& out) {
 result<void> check_new_password(byte_view password) {
   if (password.size() < password_bytes_min || password.size() > password_bytes_max)
     return field_error(errc::invalid_argument, "/password",
-                       "expected " + std::to_string(password_bytes_min) + " to " +
-                           std::to_string(password_bytes_max) + " bytes");
+                       "the password has " + std::to_string(password.size()) +
+                           " bytes, and needs " + std::to_string(password_bytes_min) + " to " +
+                           std::to_string(password_bytes_max) + ". Choose a " +
+                           (password.size() < password_bytes_min ? "longer" : "shorter") + " one");
   return {};
 }
 

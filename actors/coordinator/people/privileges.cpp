@@ -103,4 +103,19 @@ std::optional<privilege_set> built_in_privileges(std::string_view role) {
   return std::nullopt;
 }
 
+std::string_view role_of_word(std::string_view word) {
+  if (word == "administrator")
+    return trusted_admin_role;
+  if (word == "operator")
+    return operator_role;
+  return word == "auditor" ? auditor_role : "";
+}
+
+std::string_view word_of_privileges(privilege_set may) {
+  for (const std::string_view word : {"administrator", "operator", "auditor"})
+    if (built_in_privileges(role_of_word(word)) == may)
+      return word;
+  return "";
+}
+
 } // namespace custos::coordinator

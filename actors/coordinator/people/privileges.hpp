@@ -80,6 +80,11 @@ std::span<const built_in_role> built_in_roles();
 /// Of a built-in role; nothing for another name.
 std::optional<privilege_set> built_in_privileges(std::string_view role);
 
+/// Returns the built-in role for "administrator", "operator" or "auditor", or else an empty text.
+std::string_view role_of_word(std::string_view word);
+/// Returns the one of these three words whose role has exactly these privileges, or an empty text.
+std::string_view word_of_privileges(privilege_set may);
+
 /// What an operation takes of its caller.
 struct requirement {
   enum class kind : std::uint8_t {

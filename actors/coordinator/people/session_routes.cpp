@@ -3,9 +3,11 @@
 
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/people/account_routes.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/gateway/serving/authorization.hpp"
 #include "adapters/crypto/providers.hpp"
+#include "adapters/text/printable.hpp"
 #include "messages/causes.hpp"
 
 #include <boost/json.hpp>
@@ -117,7 +119,8 @@ result<local_user> check_password(const access_control& known, const login& give
 
 /// Checks the code of a user whose password was right, and returns the id of a new session.
 result<std::string> log_in(const access_control& known, const login& given, const local_user& user,
-                           const std::string& remote, std::int64_t now) {
+                           const http::request& request, std::int64_t now) {
+  const auto& remote = request.remote;
   CUSTOS_CHECK(known.check_may_have_session(user));
   if (user.factor) {
     if (user.factor->is_unreadable)
@@ -127,7 +130,7 @@ result<std::string> log_in(const access_control& known, const login& given, cons
     if (user.factor->is_locked())
       return make_error(errc::unauthenticated,
                         "this account is locked after too many wrong codes. Set a new password "
-                        "with `custos password` or `custos user set-password`");
+                        "with `custos password`, or ask an administrator for one");
     CUSTOS_TRY(const bool is_right, known.users->use_code(user.name, code_in(given, user), now));
     if (!is_right) {
       known.refused->add(given.user, refusal_record(user), given.password.reveal_secret(), now);
@@ -136,7 +139,7 @@ result<std::string> log_in(const access_control& known, const login& given, cons
     }
   }
   known.attempts->succeeded(given.user, remote, now);
-  CUSTOS_TRY(auto id, known.sessions->open(given.user, now));
+  CUSTOS_TRY(auto id, known.sessions->open(given.user, now, origin_of(request)));
   // Changed or removed meanwhile: that ended the sessions there were, and this one was not.
   const auto still = known.users->user(given.user);
   if (!still || still->password.hash != user.password.hash ||
@@ -148,7 +151,17 @@ result<std::string> log_in(const access_control& known, const login& given, cons
   return id;
 }
 
-/// The id of a new session.
+error no_session() {
+  return make_error(errc::not_found, "this call has no session");
+}
+
+} // namespace
+
+session_origin origin_of(const http::request& request) {
+  constexpr std::size_t browser_bytes_max = 200;
+  return {request.remote, text::printable(request.header_value("User-Agent"), browser_bytes_max)};
+}
+
 async<std::string> make_session(const rooms& in, http::request& request, std::string& user) {
   CUSTOS_CO_TRY(const auto given, take_login(request));
   user = given.user;
@@ -157,17 +170,11 @@ async<std::string> make_session(const rooms& in, http::request& request, std::st
   const auto check = [&] { return check_password(in.access, given, request.remote, in.now()); };
   const auto full = try_later(errc::overloaded, "too many passwords wait to be checked", 1);
   CUSTOS_CO_TRY(const auto found, co_await hash_password(in, check, full));
-  const auto open = [&] { return log_in(in.access, given, found, request.remote, in.now()); };
+  const auto open = [&] { return log_in(in.access, given, found, request, in.now()); };
   if (found.factor) // The use of a code is stored.
     co_return co_await hand_to_actor(in, open);
   co_return open();
 }
-
-error no_session() {
-  return make_error(errc::not_found, "this call has no session");
-}
-
-} // namespace
 
 void add_session_operations(operations& to, const rooms& in) {
   to.read({"POST", "/session", "", judges_callers, "Makes a session of a user's name and password",
@@ -197,6 +204,7 @@ void add_session_operations(operations& to, const rooms& in) {
             for (const auto one : c.may.list())
               may.emplace_back(to_string(one));
             co_return bj::object{{"name", c.principal},
+                                 {"role", word_of_privileges(c.may)},
                                  {"privileges", std::move(may)},
                                  {"session", !c.request.header_value(session_header).empty()}};
           });

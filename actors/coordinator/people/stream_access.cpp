@@ -20,7 +20,7 @@ privilege_set stream_access::privileges_of_session(std::int64_t now) const {
   const auto session = known_.sessions->find(credentials_.header_value(session_header), now);
   if (!session)
     return {};
-  const auto may = known_.privileges_of(session->user);
+  const auto may = known_.privileges_of(*session);
   return may ? *may : privilege_set();
 }
 

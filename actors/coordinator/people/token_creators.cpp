@@ -32,8 +32,9 @@ result<token_limits> current_limits(const access_control& known,
   auto out = token.limits;
   const auto may = rights_of_creator(known, token.creator);
   // An earlier release stored no creator, and only an identity provider knows its users' rights.
-  const bool is_unknowable =
-      token.creator.empty() || !known.issuers || !known.issuers->all().empty();
+  const bool is_unknowable = token.creator.empty() || !known.issuers ||
+                             !known.issuers->all().empty() ||
+                             is_name_at(known.sign_in_issuer(), token.creator);
   if (token.is_completed || (!may && is_unknowable))
     return out;
   if (!may || !may_create_token(*may, token))

@@ -90,25 +90,35 @@ result<token_keys> only_allowed(const token_issuer& issuer, token_keys keys) {
   return keys;
 }
 
-/// An issuer need not say that a token is a JWT. What it signs for the same audience to tell of an
-/// event, as a log-out, has a claim that others have not (RFC 8417, 2.2).
-result<bj::object> signed_claims(std::string_view token, bool says_type, const token_keys& keys,
-                                 std::string_view type) {
-  const auto typ =
-      type == usual_token_type ? jose::typ_member::optional : jose::typ_member::required;
-  CUSTOS_TRY(const auto verified, jose::verify_compact(token, keys, type, typ));
-  CUSTOS_TRY(auto claims, gateway::claims_of(verified.payload));
-  if (!says_type && claims.contains("events"))
-    return gateway::bad_claim("token-type", "events", "expected a token that names its bearer");
-  return claims;
-}
-
 void add_roles(const roles_by_name& map, const std::string& name, std::vector<std::string>& to) {
   if (const auto found = map.find(name); found != map.end())
     to.insert(to.end(), found->second.begin(), found->second.end());
 }
 
 } // namespace
+
+/// An issuer need not say that a token is a JWT. What it signs for the same audience to tell of an
+/// event, as a log-out, has a claim that others have not (RFC 8417, 2.2).
+result<bj::object> signed_claims(std::string_view token, const token_keys& keys,
+                                 std::string_view type) {
+  const auto typ =
+      type == usual_token_type ? jose::typ_member::optional : jose::typ_member::required;
+  CUSTOS_TRY(const auto verified, jose::verify_compact(token, keys, type, typ));
+  CUSTOS_TRY(const auto shown, jose::peek(token));
+  CUSTOS_TRY(const auto header, json::parse_object(shown.header, jose::header_bytes_max));
+  CUSTOS_TRY(auto claims, gateway::claims_of(verified.payload));
+  if (!header.has("typ") && claims.contains("events"))
+    return gateway::bad_claim("token-type", "events", "expected a token that names its bearer");
+  return claims;
+}
+
+std::string name_at(const std::string& issuer, const std::string& person) {
+  return person + " (" + issuer + ")";
+}
+
+bool is_name_at(const std::string& issuer, std::string_view name) {
+  return !issuer.empty() && name.ends_with(name_at(issuer, ""));
+}
 
 result<token_issuer> read_token_issuer(std::string_view document) {
   CUSTOS_TRY(auto o, json::parse_object(document, issuer_document_bytes_max));
@@ -212,12 +222,12 @@ result<token_bearer> token_issuers::bearer_of(std::string_view token, std::int64
   const auto kid = header.string("kid", jose::kid_bytes_max);
   CUSTOS_TRY(const auto keys, keys_for(static_cast<std::size_t>(found - all_.begin()),
                                        kid ? *kid : std::string(), now));
-  CUSTOS_TRY(const auto claims, signed_claims(token, header.has("typ"), *keys, found->type));
+  CUSTOS_TRY(const auto claims, signed_claims(token, *keys, found->type));
   CUSTOS_CHECK(gateway::check_claims(claims, found->audience, now));
   const auto name = gateway::text_claim(claims, found->name_claim);
   if (!name || name->size() > claim_bytes_max)
     return gateway::bad_claim("token-subject", found->name_claim, "expected a name");
-  token_bearer out{*name + " (" + by + ")", {}};
+  token_bearer out{name_at(by, *name), {}};
   add_roles(found->user_roles, *name, out.roles);
   for (const auto& group : gateway::list_claim(claims, found->groups_claim))
     add_roles(found->group_roles, group, out.roles);

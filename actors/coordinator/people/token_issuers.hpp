@@ -13,6 +13,7 @@
 
 #include "actors/coordinator/people/issuer_keys.hpp"
 
+#include <boost/json/fwd.hpp>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -53,6 +54,16 @@ result<token_issuer> read_token_issuer(std::string_view document);
 result<token_keys> keys_of_jwks(const token_issuer& issuer, std::string_view jwks);
 /// Of certificates; their `kid` is the thumbprint of the key (RFC 7638) or "x5t#S256".
 result<token_keys> keys_of_certificates(const token_issuer& issuer, std::string_view pem);
+
+/// Returns the claims of a token that one of the keys has signed. Fails with errc::token_invalid
+/// for another type of token, but does not check issuer, audience or times.
+result<boost::json::object> signed_claims(std::string_view token, const token_keys& keys,
+                                          std::string_view type = usual_token_type);
+
+/// Returns the name under which a person of an identity provider appears in records.
+std::string name_at(const std::string& issuer, const std::string& person);
+/// Returns whether name_at() has made the name for this issuer.
+bool is_name_at(const std::string& issuer, std::string_view name);
 
 /// Whom a token names.
 struct token_bearer {

@@ -2,11 +2,13 @@
 // made that itself.
 
 #include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/browsers/cluster_backup.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/servers/backup_destination.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"
 #include "actors/gateway/serving/backup_route.hpp"
+#include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/config_commands.hpp"
@@ -119,11 +121,34 @@ async<> record_backup_night(const rooms& in, call& c) {
     });
     // From now on, the silence of a server that has never reported is noticed too.
     for (const auto& one : group)
-      setting.nights.try_emplace(one.name, protocol::backup_night{one.name, night.at, true, ""});
+      setting.nights.try_emplace(one.name, protocol::backup_night{.server = one.name,
+                                                                  .at = night.at,
+                                                                  .is_stored = true,
+                                                                  .problem = "",
+                                                                  .is_awaited = true});
     setting.nights[night.server] = night;
     if (night.is_copied)
       setting.last_copy = night.at;
   });
+}
+
+/// Fails for a backup of another site, or from before a rekey.
+async<> record_rehearsal(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto given, json::parse_any(c.request.body, pem_bytes_max));
+  const auto pem = json::text_of(json::object_in(given), "ca");
+  const auto ca = crypto::certificate_from_pem(as_bytes(pem));
+  crypto::verify_options as_client;
+  as_client.use = crypto::purpose::tls_client;
+  as_client.now = in.now();
+  if (!ca || !crypto::verify_chain(in.client_certificate, {}, {*ca}, as_client))
+    co_return field_error(errc::invalid_argument, "/ca",
+                          "the backup is of another site, or from before its last rekey");
+  auto done = protocol::decode<protocol::backup_rehearsal>(json::object_in(given));
+  done.at = in.now();
+  done.by = c.principal;
+  done.has_passed = done.has_passed && done.failed == 0;
+  c.describe(done.has_passed ? "passed" : "failed");
+  co_return in.known->change_recovery([&done](auto& setting) { setting.last_rehearsal = done; });
 }
 
 } // namespace
@@ -157,6 +182,9 @@ void add_backup_operations(operations& to, const rooms& in) {
            in.count_backup(true);
            co_return result<void>();
          });
+  to.act({"POST", "/custos/v1/backup/rehearsals", "coordinator.rehearsed_backup", p::back_up,
+          "Records the outcome of `custos backup rehearse`"},
+         [&in](call& c) { return record_rehearsal(in, c); });
   add_cluster_backup_operations(to, in);
   add_destination_operations(to, in);
 }

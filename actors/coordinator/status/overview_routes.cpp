@@ -291,6 +291,8 @@ void add_coordinators(const rooms& in, privilege_set may, protocol::overview& to
   auto& daily = to.daily_backups.emplace();
   daily.are_on = !recovery.public_key.empty();
   daily.last_copy = recovery.last_copy;
+  if (recovery.last_rehearsal.at != 0)
+    daily.last_rehearsal = recovery.last_rehearsal;
   if (!recovery.destination.empty() && may.has(p::back_up))
     daily.destination = recovery.destination;
   if (auto gone = removed_secret_holders(in); !gone.empty() && may.has(p::back_up))
@@ -463,15 +465,11 @@ later<protocol::overview> site_overview(const rooms& in, privilege_set may,
 
 void add_overview_operations(operations& to, const rooms& in) {
   to.read({"GET", "/custos/v1/overview", "", p::read_inventory,
-           "How nodes, hosts and key providers stand; ?patience-ms=N with each member; "
-           "?hosts=false asks no host"},
+           "The state of the nodes, hosts and key providers"},
           [&in](call& c) { return read_overview(in, c); });
   to.read(
       {"GET", "/custos/v1/hosts", "", p::read_trusted_hosts,
-       "A page of all hosts; host, state, image, cluster and search choose; sort, offset, limit; "
-       "after and after-state continue after a host; next-boot=waiting chooses too, and so do "
-       "with=FACT=VALUE, without=FACT=VALUE and boot=unknown; "
-       "?max-age-s=N takes a listing that is so old"},
+       "One page of the site's hosts, filtered and sorted"},
       [](call& c) { return host_query_of(c.request); },
       [&in](call& c, const host_query& wanted) -> async<reply> {
         const auto all = co_await in.hosts.listing(wanted.max_age_s, c.patience, wanted.boot);

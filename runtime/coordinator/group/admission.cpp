@@ -227,7 +227,7 @@ result<void> join_group(const coordinator_options& options, const std::string& u
       return welcome.failure();
     }
     if (is_first)
-      std::cerr << "Waiting for the coordinator: " << welcome.failure().message << "\n";
+      std::cerr << "Waiting for the other server: " << welcome.failure().message << "\n";
     std::this_thread::sleep_for(admission_pause);
   }
 }

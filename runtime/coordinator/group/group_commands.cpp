@@ -12,7 +12,7 @@ namespace {
 result<void> join_and_report(const coordinator_options& options, const std::string& url) {
   static_cast<void>(std::signal(SIGPIPE, SIG_IGN));
   CUSTOS_CHECK(join_group(options, url));
-  std::cerr << "The coordinator " << options.member_name << " has joined " << url << ".\n";
+  std::cerr << options.member_name << " has joined the console at " << url << ".\n";
   return {};
 }
 
