@@ -1,11 +1,13 @@
 import { readFileSync } from "node:fs";
 import { defineConfig, type Plugin } from "vite";
 
-/** Preact is compiled into the page, so its licence goes with the page. */
+/** These packages are compiled into the page, so their licences go with the page. */
 const licences: Plugin = {
   name: "licences",
   generateBundle() {
-    const source = `Preact\n\n${readFileSync("node_modules/preact/LICENSE", "utf8")}`;
+    const source = ["preact", "uqr"]
+      .map((name) => `${name}\n\n${readFileSync(`node_modules/${name}/LICENSE`, "utf8")}`)
+      .join("\n");
     this.emitFile({ type: "asset", fileName: "third-party.txt", source });
   },
 };

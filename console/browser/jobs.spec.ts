@@ -30,7 +30,7 @@ test("log in and out", async ({ page, site }) => {
 test("create a provider and use it", async ({ page, site }) => {
   await logIn(page, site, "providers");
   await inspect(page, "providers");
-  await act(page, "Create", { Name: "disk", "Key servers": site.keyServer });
+  await act(page, "Connect key servers", { Name: "disk", "Key servers": site.keyServer });
   await act(page, "Make a request");
   const request = await page.getByLabel("Signing request").inputValue();
   await inspect(page, "provider-new");
@@ -136,7 +136,7 @@ test("import a version, and delete a provider that nobody uses", async ({ page, 
   await act(row(page, "12.8"), "Require approval");
   await expect(row(page, "need approval")).toHaveCount(2);
   await page.getByRole("link", { name: "Key providers" }).click();
-  await act(page, "Create native", { Name: "lab" });
+  await act(page, "Create", { Name: "lab" });
   await expect(card(page, "Back up the new primary key")).toBeVisible();
   const deletion = await begin(page, "Delete", { "Type lab to confirm": "disk" });
   await button(deletion, "Delete").click();
@@ -177,8 +177,8 @@ test("trust and deny TPMs; what people type stays text", async ({ page, site }) 
   const markup = "<img src=x onerror=alert(1)>";
   const PEM = readFileSync(`${site.folder}/admin/ca.crt`, "utf8");
   await logIn(page, site, "trust");
-  await act(card(page, "TPM CAs"), "Add", { Name: "Infineon OPTIGA RSA", PEM });
-  await act(card(page, "Endorsement keys"), "Add", { Name: "spare", PEM });
+  await act(card(page, "TPM makers"), "Add", { Name: "Infineon OPTIGA RSA", PEM });
+  await act(card(page, "Single TPMs"), "Add", { Name: "spare", PEM });
   const everyTpm = await begin(page, "Deny", { Name: "old-firmware", Manufacturer: "id:00001014" });
   await expect(everyTpm).toContainText(/It matches [23] known hosts.*would lose keys: db-1/);
   await button(everyTpm, "Cancel").click();
@@ -223,8 +223,8 @@ test("give a colleague a role, and only what it allows is offered", async ({ pag
   await inspect(page, "add-role");
   await finish(role, "Add role");
   await expect(row(page, "looks")).toContainText("2 privileges");
-  await page.getByRole("link", { name: "People" }).click();
   await act(page, "Add user", { Name: user, Password: "another long password" });
+  await page.getByRole("link", { name: "People" }).click();
   await act(await menuOf(page, user), "Set roles", { looks: true });
   await act(await menuOf(page, user), "Set password", { Password: site.password });
   await page.getByRole("button", { name: "Log out" }).click();

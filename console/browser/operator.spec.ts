@@ -1,6 +1,7 @@
 // The rest of an operator's day: backups, new hosts, updates, keys and mistakes. It runs with or without jobs.spec.ts.
 
 import { copyFileSync, readFileSync, statSync } from "node:fs";
+import { dirname } from "node:path";
 import { expect, type Page } from "@playwright/test";
 import { act, begin, button, card, download, finish, inspect, logIn, row, type Site, test } from "./site";
 
@@ -16,14 +17,14 @@ let diskKey = "";
 async function backUp(page: Page) {
   await page.getByLabel("Key file").setInputFiles(backupKey);
   const files = {
-    cluster: await download(page, "Cluster"),
-    coordinator: await download(page, "Coordinator"),
+    cluster: await download(page, "Keys and settings"),
+    coordinator: await download(page, "Hosts and people"),
   };
   const dialog = await begin(page, "Confirm");
-  await dialog.getByLabel("The cluster's file").setInputFiles(files.coordinator);
+  await dialog.getByLabel("The file of keys and settings").setInputFiles(files.coordinator);
   await expect(dialog.getByRole("alert")).toContainText("a different backup");
   await expect(button(dialog, "Confirm")).toBeDisabled();
-  await dialog.getByLabel("The cluster's file").setInputFiles(files.cluster);
+  await dialog.getByLabel("The file of keys and settings").setInputFiles(files.cluster);
   await expect(dialog).toContainText("It has the new keys of vault");
   await finish(dialog, "Confirm");
   return files;
@@ -31,7 +32,7 @@ async function backUp(page: Page) {
 
 test("finish a native provider, its rotation and their backups", async ({ page, site }) => {
   await logIn(page, site, "providers");
-  await act(page, "Create native", { Name: "vault" });
+  await act(page, "Create", { Name: "vault" });
   await page.getByLabel("Key file").setInputFiles(`${site.folder}/password`);
   await expect(page.getByRole("alert")).toContainText("not a backup key");
   expect(await site.ask("gets_key", "web-1", "vault")).toBe(false);
@@ -49,6 +50,10 @@ test("finish a native provider, its rotation and their backups", async ({ page, 
   await page.getByRole("link", { name: "Backup", exact: true }).click();
   const files = await backUp(page);
   await expect(card(page, "State")).toContainText(/Last backup.*(just now|minute).*none/);
+  const nightly = card(page, "Nightly backups");
+  await expect(nightly).toContainText(/make no backups.*no destination.*none is recorded/);
+  await site.ask("custos", "backup", "rehearse", dirname(files.cluster), "--recipient-key", backupKey);
+  await expect(nightly).toContainText(/succeeded just now, by admin. A local file.*opened 1 of 1 key/);
   await inspect(page, "backup");
   for (const file of Object.values(files))
     expect(
@@ -57,7 +62,10 @@ test("finish a native provider, its rotation and their backups", async ({ page, 
       ),
     ).toMatchObject({ content: "good" });
   // Without the query, the backups lack the register of keys and the principal's key.
-  const sizes = { Cluster: statSync(files.cluster).size, Coordinator: statSync(files.coordinator).size };
+  const sizes = {
+    "Keys and settings": statSync(files.cluster).size,
+    "Hosts and people": statSync(files.coordinator).size,
+  };
   await page.route(/backup\?with-/, (route) =>
     route.continue({ url: route.request().url().replace(/\?.*/, "") }),
   );
@@ -91,7 +99,7 @@ test("a role that may only back up the coordinator gets no backup of the cluster
   );
   await logIn(page, site, "backup", "copier");
   await page.getByLabel("Key file").setInputFiles(backupKey);
-  await button(page, "Cluster").click();
+  await button(page, "Keys and settings").click();
   await expect(page.getByRole("status")).toContainText(/Nothing was saved.*Custos.ManageUsers/);
 });
 

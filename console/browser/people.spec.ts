@@ -8,7 +8,7 @@ test("invite an operator, give them a second factor, and remove them", async ({ 
   const invitation = await begin(page, "Invite", { Name: "olga" });
   await invitation.getByLabel("Role").selectOption("operator");
   await finish(invitation, "Invite");
-  const command = await page.locator(".command code").innerText();
+  const command = (await page.locator("details .command code").textContent()) ?? "";
   expect(command).toMatch(/^custos login custos_login_/);
   await site.ask("accept_invitation", command);
   const policy = await begin(page, "Require");
@@ -19,7 +19,7 @@ test("invite an operator, give them a second factor, and remove them", async ({ 
   const factor = await begin(await menuOf(page, "olga"), "Set second factor");
   await expect(button(page, "Set roles")).toHaveCount(0);
   const secret = await factor.locator("code").innerText();
-  await factor.getByLabel("Code").fill(await site.ask("code", secret, 0));
+  await factor.getByLabel("Code", { exact: true }).fill(await site.ask("code", secret, 0));
   await finish(factor, "Set second factor");
   await inspect(page, "people");
 
@@ -46,13 +46,15 @@ test("a second invitation warns that the first, stronger one still works", async
 
 test("everyday pages use everyday words, and name the commands for servers", async ({ page, site }) => {
   await logIn(page, site);
-  for (const name of ["Overview", "Hosts", "Keys", "Base images", "Backup", "People", "Servers"]) {
+  for (const name of ["Overview", "Hosts", "Keys", "Images", "Backup", "People", "Servers"]) {
     await page.getByRole("navigation").getByRole("link", { name, exact: true }).click();
     await expect(page.getByRole("heading", { level: 1 })).toHaveText(name);
     await expect(page.locator(".loading")).toHaveCount(0);
     expect
       .soft(await page.locator("body").innerText())
-      .not.toMatch(/trusted cluster|principal|services|standby|coordinator-client/i);
+      .not.toMatch(
+        /trusted cluster|principal|services|standby|coordinator|base image|TrustedAdmin|PCR|remediat/i,
+      );
   }
   await expect(card(page, "After a loss or theft")).toContainText("custos cluster rekey");
   await inspect(page, "servers");

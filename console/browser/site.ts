@@ -86,12 +86,9 @@ export async function begin(
   return dialog;
 }
 
+/** Confirms the dialog, which must then close without a second question. */
 export async function finish(dialog: Locator, label: string) {
   await button(dialog, label).click();
-  // The guard asks once more if hosts would lose keys and the dialog had no preview.
-  const confirm = button(dialog, "Confirm");
-  await expect.poll(async () => (await dialog.count()) === 0 || confirm.isVisible()).toBe(true);
-  if (await confirm.isVisible()) await confirm.click();
   await expect(dialog).toHaveText([]);
 }
 

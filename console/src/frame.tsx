@@ -5,6 +5,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { reasonOf } from "./api/client";
 import { OURS } from "./api/paths";
 import type { Caller, Cluster, Privilege } from "./api/types";
+import { Account } from "./pages/account";
 import { AddHost } from "./pages/add-host";
 import { Audit } from "./pages/audit";
 import { Backup } from "./pages/backup";
@@ -92,7 +93,7 @@ const PAGES: Entry[] = [
   },
   {
     page: "images",
-    title: "Base images",
+    title: "Images",
     icon: "layers",
     section: "Policy",
     needs: "TrustedAdmin.RetrieveHostMetadata",
@@ -110,7 +111,7 @@ const PAGES: Entry[] = [
   },
   {
     page: "trust",
-    title: "Trust",
+    title: "TPMs",
     icon: "chip",
     section: "Policy",
     needs: "TrustedAdmin.RetrieveTPMHostCertificates",
@@ -168,6 +169,7 @@ const PAGES: Entry[] = [
     All: People,
   },
   { page: "roles", title: "Roles", under: "users", needs: "Custos.ReadUsers", All: Roles },
+  { page: "account", title: "Your account", All: Account },
 ];
 
 export function Frame({ caller, logOut }: { caller: Caller; logOut(): Promise<void> }): VNode {
@@ -185,7 +187,14 @@ export function Frame({ caller, logOut }: { caller: Caller; logOut(): Promise<vo
   const authorities = (clusters.value ?? []).filter((c) => c.type === "trust-authority").map((c) => c.id);
   const chosen = useRef("");
   chosen.current = parameters.authority || chosen.current || authorities[0] || "";
-  const site: Site = { may, parameters, tell, clusters: clusters.value ?? [], authority: chosen.current };
+  const site: Site = {
+    caller,
+    may,
+    parameters,
+    tell,
+    clusters: clusters.value ?? [],
+    authority: chosen.current,
+  };
   const offered = PAGES.filter(({ needs }) => !needs || may(needs));
   const here = offered.find((entry) => !page || entry.page === page);
   const scope = here?.standsAlone ? "" : site.authority;
@@ -211,14 +220,17 @@ export function Frame({ caller, logOut }: { caller: Caller; logOut(): Promise<vo
           <Menu of={offered} current={here?.under ?? here?.page} close={() => openMenu(false)} />
           {authorities.length > 1 && (
             <Select
-              label="Trust authority"
+              label="Site"
               value={site.authority}
               options={authorities.map((id) => [id, id])}
               choose={(authority) => location.assign(linkTo(page, { authority }))}
             />
           )}
           <p class="caller row">
-            {caller.name}
+            <a href={linkTo("account")} onClick={() => openMenu(false)}>
+              {caller.name}
+              {caller.role && <small> ({caller.role})</small>}
+            </a>
             {caller.session && (
               <button type="button" onClick={() => logOut().catch((error) => tell(reasonOf(error)))}>
                 Log out
@@ -277,7 +289,7 @@ function Content({ of }: { of?: Entry }): VNode {
         <p>
           {may("Custos.ReadInventory") ? (
             <>
-              Add a trust authority cluster first: <code>custos inventory add-cluster</code>
+              Create a site first, with <code>custos init</code>.
             </>
           ) : (
             "To find the clusters, your roles need the privilege Custos.ReadInventory."

@@ -1,5 +1,6 @@
 // Calls of the coordinator's API (docs/reference/coordinator-api.md). The browser adds the session's cookie.
 
+import { sentence } from "../logic/words";
 import { changeHeaders, noteChange } from "./change";
 import type { Message } from "./types";
 
@@ -50,7 +51,8 @@ export async function send(
   });
   noteChange(answer);
   if (answer.ok) return answer;
-  if (answer.status === 401) calls.dispatchEvent(new Event("unauthenticated"));
+  // A wrong password, typed to confirm a change, does not end the session.
+  if (answer.status === 401 && !headers.Authorization) calls.dispatchEvent(new Event("unauthenticated"));
   // A proxy in between answers in a form of its own.
   const told: ErrorBody = await answer.json().catch(() => ({}));
   throw new ApiError(
@@ -79,13 +81,20 @@ export async function find<T>(path: string): Promise<T | null> {
   }
 }
 
-export function logIn(user: string, password: string): Promise<void> {
-  const octets = new TextEncoder().encode(`${user}:${password}`); // RFC 7617, 2.1
-  return call("POST", "/session?cookie=true", undefined, {
-    Authorization: `Basic ${btoa(String.fromCharCode(...octets))}`,
-  });
+/** Returns the header that proves a password. A user with a second factor also needs `code`. */
+export function passwordHeader(user: string, password: string, code: string): Record<string, string> {
+  const octets = new TextEncoder().encode(`${user}:${password}${code}`); // RFC 7617, 2.1
+  return { Authorization: `Basic ${btoa(String.fromCharCode(...octets))}` };
 }
 
 export const textOf = (messages: Message[] = []): string => messages.map((m) => m.default_message).join("; ");
+
+/** Returns reasonOf() as a sentence, without the name of the request's member. */
+export const problemOf = (error: unknown): string =>
+  sentence(
+    reasonOf(error)
+      .replace(/^\/\w+: /, "")
+      .replace(/^./, (first) => first.toUpperCase()),
+  );
 
 export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -14,6 +14,8 @@ export type Privilege =
 
 export interface Caller {
   name: string;
+  /** Administrator, operator or auditor, in lower case. It is empty for other privileges. */
+  role: string;
   privileges: string[];
   /** False: known by a client certificate. */
   session: boolean;
@@ -50,6 +52,25 @@ export interface Overview {
   trust_authority: Authority[];
   certificates: { kind: string; name: string; ends: number; renew: string }[];
   findings: Finding[];
+  daily_backups?: DailyBackups;
+}
+
+export interface DailyBackups {
+  are_on: boolean;
+  /** The last backup of each server. */
+  nights: { server: string; at: number; is_stored: boolean; is_awaited: boolean; problem: string }[];
+  destination?: string;
+  last_copy?: number;
+  last_rehearsal?: {
+    at: number;
+    by: string;
+    backup_created: number;
+    opened: number;
+    failed: number;
+    not_tried: number;
+    is_remote: boolean;
+    has_passed: boolean;
+  };
 }
 
 /** One thing that the coordinator has found wrong with the site, or could not check. */

@@ -12,6 +12,9 @@ export interface Login {
   role: string;
   /** The coordinator itself uses this login. */
   protected: boolean;
+  keys?: object[];
+  /** If this is false, keys that are not listed may work too. */
+  has_all_keys?: boolean;
 }
 
 export interface Person {
@@ -44,3 +47,34 @@ export const newFactorSecret = (): string =>
     crypto.getRandomValues(new Uint8Array(SECRET_CHARACTERS)),
     (byte) => BASE32[byte % BASE32.length],
   ).join("");
+
+/** Returns the link that gives an authenticator app the secret. */
+export function authenticatorLink(site: string, user: string, secret: string): string {
+  const issuer = encodeURIComponent(`Custos ${site}`.trim());
+  return `otpauth://totp/${issuer}:${encodeURIComponent(user)}?secret=${secret}&issuer=${issuer}`;
+}
+
+/** The three roles, from the weakest on, each with its name in the API. */
+export const ROLES = [
+  { word: "auditor", name: "Auditor", may: "reads everything except secrets" },
+  { word: "operator", name: "Custos:Operator", may: "also approves boots and quarantines hosts" },
+  { word: "administrator", name: "TrustedAdmin", may: "may do everything" },
+];
+
+/** Returns the word for one of the three roles, and the name of any other. */
+export const roleWord = (name: string): string => ROLES.find((one) => one.name === name)?.word ?? name;
+
+/** Returns "Firefox on Android" or the like. A browser can claim anything, so this is only a hint. */
+export function browserName(userAgent: string): string {
+  const first = (names: Record<string, string>): string | undefined =>
+    Object.entries(names).find(([mark]) => userAgent.includes(mark))?.[1];
+  const browser = first({ Edg: "Edge", Firefox: "Firefox", Chrome: "Chrome", Safari: "Safari" });
+  const system = first({
+    Android: "Android",
+    iPhone: "iPhone",
+    Windows: "Windows",
+    Mac: "Mac",
+    Linux: "Linux",
+  });
+  return browser ? [browser, system].filter(Boolean).join(" on ") : userAgent || "a program";
+}

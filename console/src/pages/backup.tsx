@@ -14,6 +14,7 @@ import { Download } from "../ui/download";
 import { Field } from "../ui/fields";
 import { Card, Facts, Page, Shown, Step } from "../ui/layout";
 import { Time } from "../ui/values";
+import { AutomaticBackups } from "./automatic-backups";
 
 const KEY_FILE_BYTES_MAX = 16 << 10;
 
@@ -38,8 +39,9 @@ export function Backup(): VNode {
   return (
     <Page
       title="Backup"
-      lead={`A backup has the keys and the configuration of ${authority}, and the coordinator's data.`}
+      lead={`A backup has the keys, the settings, the hosts and the people of ${authority}.`}
     >
+      {overview.value?.daily_backups && <AutomaticBackups of={overview.value.daily_backups} />}
       <div class="split">
         <Card title="Make a backup">
           <BackupSteps />
@@ -59,8 +61,8 @@ export function Backup(): VNode {
             )}
           </Shown>
           <small>
-            To restore, put both files in a folder on a new server, and run{" "}
-            <code>custos restore FOLDER --recipient-key KEY</code> as root.
+            To restore, put both files in a folder on a new server, and run <code>custos restore FOLDER</code>{" "}
+            as root. Add <code>--recipient-key KEY</code> if you lack the recovery secret.
           </small>
         </Card>
       </div>
@@ -109,14 +111,18 @@ export function BackupSteps(): VNode {
         {recipient && (
           <>
             <div class="row">
-              <Download label="Cluster" file={`${stamp}-cluster.custos-backup`} content={ofCluster} />
               <Download
-                label="Coordinator"
+                label="Keys and settings"
+                file={`${stamp}-cluster.custos-backup`}
+                content={ofCluster}
+              />
+              <Download
+                label="Hosts and people"
                 file={`${stamp}-coordinator.custos-backup`}
                 content={ofCoordinator}
               />
             </div>
-            <small>Keep them on a machine outside the cluster, and apart from the key.</small>
+            <small>Keep them on a machine other than the servers, and apart from the key.</small>
           </>
         )}
       </Step>
@@ -168,7 +174,9 @@ function Confirmation({ of, confirmed }: { of: ClusterBackup; confirmed(): void 
   const waiting = waitingIn(of.providers);
   async function compare(form: FormData): Promise<VNode> {
     if ((await checkedDigest(form.get("file") as File)) !== of.digest)
-      throw new Error("This is a different backup. Choose the cluster's file that you downloaded last.");
+      throw new Error(
+        "This is a different backup. Choose the file of keys and settings that you downloaded last.",
+      );
     return (
       <p class="notice good">
         The saved file is complete.{" "}
@@ -198,8 +206,8 @@ function Confirmation({ of, confirmed }: { of: ClusterBackup; confirmed(): void 
         run={confirm}
         done="Confirmed the backup."
       >
-        <p>A native provider starts to use a new primary key once you have confirmed a backup of it.</p>
-        <Field name="file" label="The cluster's file" type="file" />
+        <p>A new primary key takes effect once you have confirmed a backup of it.</p>
+        <Field name="file" label="The file of keys and settings" type="file" />
       </Action>
     </div>
   );

@@ -46,7 +46,7 @@ export function Boot({ path, own }: { path: string; own: { object?: string; name
           image ? (
             <>
               <p class="muted">
-                Compared with base image {image.image}, version {image.version}, so changes that you approved
+                Compared with image {image.image}, version {image.version}, so changes that you approved
                 earlier show here too. The TPM vouches for the digests; the texts beside them come from the
                 host.
               </p>
@@ -62,7 +62,7 @@ export function Boot({ path, own }: { path: string; own: { object?: string; name
                 ? "No server keeps what this host booted. Let it attest again."
                 : images.length > 0
                   ? `Its image ${ownName} is not among the nearest ones. You can compare it with those.`
-                  : "No base image is near enough to compare it with. Import one for this kind of host."}
+                  : "No image is near enough to compare it with. Import one for this kind of host."}
             </p>
           )
         }

@@ -36,6 +36,8 @@ export function HostActions({ host }: { host: Host }): VNode {
       {host.state === "quarantined" || host.state === "removed" ? (
         <Action
           label="End quarantine"
+          title={`End the quarantine of ${name}?`}
+          statesEffect
           needs={MANAGE}
           run={() => quarantine(false)}
           done={`${name} may attest again.`}
@@ -46,6 +48,7 @@ export function HostActions({ host }: { host: Host }): VNode {
         host.authority && (
           <Action
             label="Quarantine"
+            statesEffect
             title={`Quarantine ${name}?`}
             tone="danger"
             needs={APPROVE}
@@ -53,8 +56,8 @@ export function HostActions({ host }: { host: Host }): VNode {
             done={`${name} is in quarantine.`}
           >
             <p>
-              It gets neither tokens nor keys until an administrator ends the quarantine. Disks that are open
-              stay open.
+              It gets none of its keys until an administrator ends the quarantine. Disks that are open stay
+              open.
             </p>
             <Field name="reason" label="Reason" hint="Optional. It is shown with the host." optional />
           </Action>
@@ -78,6 +81,7 @@ function Removal({ host }: { host: Host }): VNode {
   return (
     <Action
       label="Remove"
+      statesEffect
       title={`Remove ${host.host} for good?`}
       needs="Custos.ManageInventory"
       run={remove}

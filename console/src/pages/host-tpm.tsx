@@ -53,6 +53,7 @@ function Forgetting({ host }: Props): VNode {
   return (
     <Action
       label="Forget"
+      statesEffect
       title={`Forget the TPM of ${host.host}?`}
       needs="TrustedAdmin.ManageTrustedHosts"
       run={() => call("DELETE", hostPath(host))}

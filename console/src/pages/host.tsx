@@ -173,6 +173,7 @@ function ApprovedBoots({ host, judged }: Known): VNode {
             </div>
             <Action
               label="Withdraw"
+              statesEffect
               title="Withdraw this approval?"
               tone="danger"
               needs={APPROVE}

@@ -21,7 +21,6 @@ interface Image {
   name: string;
   version: string;
   version_of?: string;
-  pcrs: number[];
   audit_only: boolean;
   health: string;
   last_attested_time?: string;
@@ -53,18 +52,18 @@ export function Images(): VNode {
   const refused = hosts.value?.states.refused ?? 0;
   return (
     <Page
-      title="Base images"
+      title="Images"
       lead="A host gets keys only if it booted what one of these describes."
       actions={
         <Action
           label="Import"
-          title="Import a base image"
+          title="Import an image"
           tone="primary"
           needs={CONFIGURE}
           isPartialPreview
           preview={(form) => simulateImport(authority, form.get("file") as File)}
           run={(form) => call("POST", `${path}?action=import`, form.get("file"))}
-          done="Imported the base image."
+          done="Imported the image."
         >
           <Field
             name="file"
@@ -110,7 +109,6 @@ export function Images(): VNode {
                     versions={rows.filter((one) => nameOf(one) === nameOf(i)).map((one) => one.name)}
                   />
                 ),
-                PCRs: (i) => i.pcrs.join(", "),
                 Health: (i) => <State is={i.health} />,
                 Actions: (i) => (
                   <Deletion

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { call } from "../api/client";
 import { OURS, query } from "../api/paths";
+import { ROLES } from "../logic/people";
 import { shellWord } from "../logic/untrusted";
 import { useSite } from "../state/site";
 import { Action } from "../ui/action";
@@ -9,15 +10,10 @@ import { Choice, Field, textIn } from "../ui/fields";
 import { Card, Warnings } from "../ui/layout";
 import { Time } from "../ui/values";
 
-const ROLES = Object.entries({
-  auditor: "Auditor: reads everything except secrets",
-  operator: "Operator: also approves boots and quarantines hosts",
-  administrator: "Administrator: may do everything",
-});
-
 export interface Invitation {
   name: string;
   token: string;
+  url: string;
   expires: string;
   warnings?: string[];
 }
@@ -26,12 +22,13 @@ export function Invite({ created }: { created(invitation: Invitation): void }): 
   const path = `${OURS}/login-tokens${query({ cluster: useSite().authority })}`;
   async function create(form: FormData): Promise<void> {
     const name = textIn(form, "name");
+    const url = textIn(form, "url").replace(/\/+$/, "");
     const made = await call<Invitation>("POST", path, {
       name,
       role: textIn(form, "role"),
-      url: textIn(form, "url"),
+      url,
     });
-    created({ ...made, name });
+    created({ ...made, name, url });
   }
   return (
     <Action
@@ -43,7 +40,7 @@ export function Invite({ created }: { created(invitation: Invitation): void }): 
       done="Created the invitation."
     >
       <Field name="name" label="Name" />
-      <Choice name="role" label="Role" options={ROLES} />
+      <Choice name="role" label="Role" options={ROLES.map(({ word, may }) => [word, `${word}: ${may}`])} />
       <Field
         name="url"
         label="Server address"
@@ -54,16 +51,18 @@ export function Invite({ created }: { created(invitation: Invitation): void }): 
   );
 }
 
-export function InvitationSteps({ name, token, expires, warnings = [] }: Invitation): VNode {
+export function InvitationSteps({ name, token, url, expires, warnings = [] }: Invitation): VNode {
   return (
     <Card title={`Send this to ${name}`}>
       <Warnings of={warnings} />
-      <Command text={`custos login ${shellWord(`custos_login_${token}`)}`} />
-      <p>
-        After that, <code>custos password</code> sets their password for this console.
-      </p>
+      <Command what="link" text={`${url}/#/invitation?token=custos_login_${token}`} />
+      <p>With this link, {name} sets a password and a second factor, and needs only a browser.</p>
+      <details>
+        <summary>For the command line instead</summary>
+        <Command text={`custos login ${shellWord(`custos_login_${token}`)}`} />
+      </details>
       <small>
-        The token works once and expires <Time at={expires} />. Keep it secret. It is not shown again.
+        The invitation works once and expires <Time at={expires} />. Keep it secret. It is not shown again.
       </small>
     </Card>
   );

@@ -167,6 +167,7 @@ function Revocation({ of, isRevoked }: { of: Key; isRevoked: boolean }): VNode {
   return isRevoked ? (
     <Action
       label="End revocation"
+      statesEffect
       needs={MANAGE}
       run={() => call("POST", `${path}/unrevoke`)}
       done="The key opens again."
@@ -176,6 +177,7 @@ function Revocation({ of, isRevoked }: { of: Key; isRevoked: boolean }): VNode {
   ) : (
     <Action
       label="Revoke"
+      statesEffect
       title={`Revoke key ${shortId(of.id)}?`}
       tone="danger"
       needs={MANAGE}

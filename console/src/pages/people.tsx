@@ -2,17 +2,18 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../api/client";
 import { OURS, query, step } from "../api/paths";
-import { type Login, type Person, peopleOf, type User } from "../logic/people";
+import { type Login, type Person, peopleOf, roleWord, type User } from "../logic/people";
 import { useReading } from "../state/reading";
 import { useSite } from "../state/site";
 import { Action } from "../ui/action";
-import { Choices, Field, textIn } from "../ui/fields";
+import { NewPassword } from "../ui/credentials";
 import { Card, Page, Shown, Warnings } from "../ui/layout";
 import { RowMenu } from "../ui/row-menu";
 import { Table } from "../ui/table";
 import { type Invitation, InvitationSteps, Invite } from "./invitation";
-import type { Role } from "./roles";
+import { type Role, RoleChoices } from "./roles";
 import { LoginPolicy, SecondFactor } from "./second-factor";
+import { SignInProvider } from "./sign-in-provider";
 
 const MANAGE = "Custos.ManageUsers";
 
@@ -26,7 +27,7 @@ export function People(): VNode {
       actions={
         <>
           <a class="button" href="#/roles">
-            Roles
+            Custom roles
           </a>
           <Invite created={invite} />
         </>
@@ -39,6 +40,7 @@ export function People(): VNode {
             {(rows) => (
               <>
                 <Accounts users={rows} roles={all.map((r) => r.name)} />
+                <SignInProvider />
                 <LoginPolicy users={rows} />
               </>
             )}
@@ -49,47 +51,25 @@ export function People(): VNode {
   );
 }
 
-const NewPassword = (): VNode => (
-  <Field name="password" label="Password" type="password" autocomplete="new-password" />
-);
-
 const accessOf = ({ login, user }: Person): string =>
-  [login && "command line", user && (user.has_second_factor ? "password and code" : "password")]
+  [
+    login && !(login.has_all_keys && login.keys?.length === 0) && "command line",
+    user && (user.has_second_factor ? "password and code" : "password"),
+  ]
     .filter(Boolean)
-    .join(", ");
+    .join(", ") || "nothing. Invite them again";
 
 function Accounts({ users, roles }: { users: User[]; roles: string[] }): VNode {
   const { authority: cluster, may } = useSite();
   const logins = useReading<Login[]>(`${OURS}/administrators${query({ cluster })}`);
   const [warnings, warn] = useState<string[]>([]);
-  const add = (form: FormData): Promise<void> =>
-    call("POST", `${OURS}/users`, {
-      name: textIn(form, "name"),
-      password: form.get("password"),
-      roles: form.getAll("roles"),
-    });
   async function remove({ name, login }: Person): Promise<void> {
     if (!login) return call("DELETE", `${OURS}/users/${step(name)}`);
     const path = `${OURS}/administrators/${step(name)}${query({ cluster, report: "true" })}`;
     warn((await call<{ warnings: string[] }>("DELETE", path)).warnings);
   }
   return (
-    <Card
-      title="Who has access"
-      actions={
-        <Action
-          label="Add user"
-          title="Add a user with only a password"
-          needs={MANAGE}
-          run={add}
-          done="Added the user."
-        >
-          <Field name="name" label="Name" />
-          <NewPassword />
-          <Choices name="roles" label="Roles" all={roles} />
-        </Action>
-      }
-    >
+    <Card title="Who has access">
       <Warnings of={warnings} />
       <Shown of={logins}>{() => null}</Shown>
       <Table
@@ -98,7 +78,7 @@ function Accounts({ users, roles }: { users: User[]; roles: string[] }): VNode {
         id={(one) => `${one.name}/${!!one.login}`}
         columns={{
           Name: (one) => <b>{one.name}</b>,
-          Role: (one) => one.login?.role ?? one.user?.roles.join(", "),
+          Role: (one) => one.login?.role ?? one.user?.roles.map(roleWord).join(", "),
           "Logs in with": (one) => <span class="muted">{accessOf(one)}</span>,
           Actions: (one) =>
             may(MANAGE) && (
@@ -112,9 +92,7 @@ function Accounts({ users, roles }: { users: User[]; roles: string[] }): VNode {
                   run={() => remove(one)}
                   done={`Removed ${one.name}.`}
                 >
-                  <p>
-                    {one.name} loses access at once ({accessOf(one)}).
-                  </p>
+                  <p>{one.name} loses all access at once.</p>
                 </Action>
               </RowMenu>
             ),
@@ -136,7 +114,7 @@ function UserActions({ user, roles }: { user: User; roles: string[] }): VNode {
           run={(form) => call("PUT", `${path}/roles`, { roles: form.getAll("roles") })}
           done={`Saved the roles of ${user.name}.`}
         >
-          <Choices name="roles" label="Roles" all={roles} chosen={user.roles} />
+          <RoleChoices all={roles} chosen={user.roles} />
           <p>{ends}</p>
         </Action>
       )}

@@ -39,8 +39,8 @@ function ClientCertificate({ path, ourPath, provider }: ProviderAt): VNode {
   const request = useReading<{ csr: string } | null>(`${base}/csr`, { read: find });
   const { username } = provider.key_server.kmip_server;
   return (
-    <Step title="Give the cluster a client certificate" isDone={!!certificate.value}>
-      <p class="muted">Key servers know the cluster by it. Have a CA that they trust sign the request.</p>
+    <Step title="Give the site a client certificate" isDone={!!certificate.value}>
+      <p class="muted">Key servers know the site by it. Have a CA that they trust sign the request.</p>
       <Shown of={{ ...request, error: request.error ?? certificate.error }}>
         {(made) => made && <textarea aria-label="Signing request" readOnly rows={5} value={made.csr} />}
       </Shown>
@@ -52,7 +52,7 @@ function ClientCertificate({ path, ourPath, provider }: ProviderAt): VNode {
           done="Made a signing request."
         >
           <p>
-            A node makes a new private key, which never leaves the cluster. This replaces a request that is
+            A server makes a new private key, which never leaves the site. This replaces a request that is
             still waiting.
           </p>
         </Action>
@@ -76,7 +76,7 @@ function ClientCertificate({ path, ourPath, provider }: ProviderAt): VNode {
             run={() => call("POST", `${ourPath}/client-certificate/promote`, {})}
             done="Only the new certificate is used."
           >
-            <p>This succeeds once every node has reached a key server with the new one.</p>
+            <p>This succeeds once every server has reached a key server with the new one.</p>
           </Action>
         )}
         {username && (

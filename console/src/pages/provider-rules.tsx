@@ -99,7 +99,7 @@ function RuleFields({ access }: { access: Access }): VNode {
       {error && <Shown of={{ error }}>{() => null}</Shown>}
       <Choices
         name="images"
-        label="Base images"
+        label="Images"
         all={[...new Set(imageNames)]}
         chosen={access.images}
         empty="There is none yet."

@@ -84,7 +84,7 @@ function Health({ provider: { status, key_server, custos } }: { provider: Provid
         }}
       />
       {custos.type === "native" && (
-        <p>The cluster keeps the primary keys. {waitsForBackup && "One waits for a backup."}</p>
+        <p>The site keeps the primary keys. {waitsForBackup && "One waits for a backup."}</p>
       )}
       {status.details.length > 0 && (
         <details open={!waitsForBackup}>

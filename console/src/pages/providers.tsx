@@ -57,9 +57,8 @@ export function Providers(): VNode {
       actions={
         <>
           <Action
-            label="Create"
-            title="Create a provider on key servers"
-            tone="primary"
+            label="Connect key servers"
+            title="Create a provider on KMIP key servers"
             needs={MANAGE}
             run={(form) => create(form, onKeyServers(form))}
             done="Created the provider. Now connect it to its key servers."
@@ -74,13 +73,14 @@ export function Providers(): VNode {
             <Owner />
           </Action>
           <Action
-            label="Create native"
-            title="Create a native provider"
+            label="Create"
+            title="Create a key provider"
+            tone="primary"
             needs={MANAGE}
             run={(form) => create(form, {}, { type: "native" })}
             done="Created the provider. Now back up its key."
           >
-            <p>The cluster keeps the primary key itself, and uses it once it is in a backup.</p>
+            <p>The site keeps the primary key itself, and uses it once it is in a backup.</p>
             <Field name="name" label="Name" hint="Hosts ask for keys by this name." />
             <Owner />
           </Action>

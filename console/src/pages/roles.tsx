@@ -1,9 +1,11 @@
 import type { VNode } from "preact";
 import { call } from "../api/client";
 import { OURS, step } from "../api/paths";
+import { roleWord } from "../logic/people";
 import { count } from "../logic/words";
 import { useReading } from "../state/reading";
 import { Action } from "../ui/action";
+import { NewPassword } from "../ui/credentials";
 import { Choices, Field, textIn } from "../ui/fields";
 import { Card, Page, Shown } from "../ui/layout";
 import { Table } from "../ui/table";
@@ -26,11 +28,42 @@ export function Roles(): VNode {
   const roles = useReading<Role[]>(`${OURS}/roles`);
   const privileges = useReading<DescribedPrivilege[]>(`${OURS}/privileges`, { live: false });
   return (
-    <Page title="Roles" lead="Add a role if administrator, operator and auditor do not fit.">
+    <Page
+      title="Roles"
+      lead="Most sites need only the three roles of an invitation. Programs that use vCenter's API may need their own."
+      actions={<AddUser roles={(roles.value ?? []).map((one) => one.name)} />}
+    >
       <Shown of={roles}>
         {(all) => <Shown of={privileges}>{(known) => <RoleList roles={all} known={known} />}</Shown>}
       </Shown>
     </Page>
+  );
+}
+
+export const RoleChoices = ({ all, chosen }: { all: string[]; chosen?: string[] }): VNode => (
+  <Choices name="roles" label="Roles" all={all} chosen={chosen} wordOf={roleWord} />
+);
+
+function AddUser({ roles }: { roles: string[] }): VNode | null {
+  const add = (form: FormData): Promise<void> =>
+    call("POST", `${OURS}/users`, {
+      name: textIn(form, "name"),
+      password: form.get("password"),
+      roles: form.getAll("roles"),
+    });
+  if (roles.length === 0) return null;
+  return (
+    <Action
+      label="Add user"
+      title="Add a user with only a password"
+      needs={MANAGE}
+      run={add}
+      done="Added the user, who is listed under People."
+    >
+      <Field name="name" label="Name" />
+      <NewPassword />
+      <RoleChoices all={roles} />
+    </Action>
   );
 }
 
@@ -65,7 +98,11 @@ function RoleList({ roles, known }: { roles: Role[]; known: DescribedPrivilege[]
         rows={roles}
         id={(r) => r.name}
         columns={{
-          Role: (r) => r.name,
+          Role: (r) => (
+            <>
+              {roleWord(r.name)} {roleWord(r.name) !== r.name && <small>{r.name}</small>}
+            </>
+          ),
           Privileges: (r) => (
             <details>
               <summary>{r.description || count(r.privileges.length, "privilege")}</summary>

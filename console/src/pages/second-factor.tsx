@@ -1,21 +1,23 @@
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
 import { call } from "../api/client";
 import { OURS, step } from "../api/paths";
-import { newFactorSecret, type User } from "../logic/people";
+import type { User } from "../logic/people";
 import { useReading } from "../state/reading";
+import { useSite } from "../state/site";
 import { Action } from "../ui/action";
-import { Field, textIn } from "../ui/fields";
-import { Card, Facts, Shown, Warnings } from "../ui/layout";
+import { codeIn, NewFactor } from "../ui/credentials";
+import { textIn } from "../ui/fields";
+import { Card, Shown, Warnings } from "../ui/layout";
 
 const MANAGE = "Custos.ManageUsers";
 const POLICY = `${OURS}/login-policy`;
 
 export function SecondFactor({ user }: { user: User }): VNode {
   const path = `${OURS}/users/${step(user.name)}/second-factor`;
+  const { authority } = useSite();
   const ends = <p>The sessions of {user.name} end at once.</p>;
   const set = (form: FormData): Promise<void> =>
-    call("PUT", path, { secret: textIn(form, "secret"), code: textIn(form, "code").replace(/\s/g, "") });
+    call("PUT", path, { secret: textIn(form, "secret"), code: codeIn(form, "code") });
   return (
     <>
       <Action
@@ -24,12 +26,7 @@ export function SecondFactor({ user }: { user: User }): VNode {
         run={set}
         done={`${user.name} now logs in with a code.`}
       >
-        <NewSecret />
-        <Field
-          name="code"
-          label="Code"
-          hint="The six digits that the app shows. Log in with the next code."
-        />
+        <NewFactor user={user.name} site={authority} />
         {ends}
       </Action>
       {user.has_second_factor && (
@@ -42,17 +39,6 @@ export function SecondFactor({ user }: { user: User }): VNode {
           {ends}
         </Action>
       )}
-    </>
-  );
-}
-
-function NewSecret(): VNode {
-  const [secret] = useState(newFactorSecret);
-  return (
-    <>
-      <p>Enter this key in an authenticator app, as a time-based key. It is not shown again.</p>
-      <Facts of={{ Key: <code>{secret.replace(/.{4}\B/g, "$& ")}</code> }} />
-      <input type="hidden" name="secret" value={secret} />
     </>
   );
 }

@@ -9,7 +9,7 @@ import { NodeDetails } from "./clusters";
 /** These jobs need root on a server or a certificate for the nodes, which a browser does not have. */
 const JOBS = {
   "Add or remove a server": {
-    "Create a token:": "custos cluster token",
+    "Create a token:": "custos server token",
     "Then, as root on the new server:": "custos join TOKEN",
     "Remove a server that is lost or retired:": "custos server remove NAME",
   },

@@ -43,7 +43,7 @@ function ForeignFiles({ page }: { page: SoftwarePage }): VNode {
   return (
     <>
       <Warnings
-        of={page.missing.map((node) => `Files may be missing, because a node did not report: ${node}`)}
+        of={page.missing.map((node) => `Files may be missing, because a server did not report: ${node}`)}
       />
       <p>
         Of {count(page.hosts.length, "host")} on this page, {inState("packaged")} had loaded only trusted

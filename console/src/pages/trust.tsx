@@ -19,7 +19,7 @@ const CRITERIA = Object.entries({
   model: "Model",
   firmware: "Firmware",
   serial: "Serial number",
-  ek_spki_sha256: "Endorsement key (SHA-256)",
+  ek_spki_sha256: "TPM (SHA-256 of its endorsement key)",
   ak_name: "Attestation key",
 });
 
@@ -27,16 +27,16 @@ export function Trust(): VNode {
   const { authority } = useSite();
   const base = `${authorityPath(authority)}/attestation/tpm2`;
   return (
-    <Page title="Trust" lead="A host can attest only with a TPM that is trusted here, and not denied.">
+    <Page title="TPMs" lead="A host can attest only with a TPM that is trusted here, and not denied.">
       <Endorsements
-        kind="TPM CA"
+        kind="TPM maker"
         path={`${base}/ca-certificates`}
         hint="The maker's root and intermediate certificates."
         empty="Add the CA of your TPMs' maker to trust all that it made."
         spec={(pem) => ({ cert_chain: { cert_chain: certificatesIn(pem) } })}
       />
       <Endorsements
-        kind="Endorsement key"
+        kind="Single TPM"
         path={`${base}/endorsement-keys`}
         hint="The TPM's public key, or its certificate."
         empty="None. They are for TPMs that you trust one by one."

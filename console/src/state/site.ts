@@ -2,10 +2,11 @@
 
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { Cluster, Privilege } from "../api/types";
+import type { Caller, Cluster, Privilege } from "../api/types";
 import type { Route } from "./route";
 
 export interface Site {
+  caller: Caller;
   may(privilege: Privilege): boolean;
   parameters: Route["parameters"];
   clusters: Cluster[];

@@ -17,7 +17,9 @@ interface Props {
   label: string;
   title?: string;
   /** The button is hidden unless the user has this privilege, or one of these. */
-  needs: Privilege | Privilege[];
+  needs?: Privilege | Privilege[];
+  /** The dialog names what the guard would ask about, so its button is the one confirmation. */
+  statesEffect?: boolean;
   /** The preview does not show all that the guard may ask about. */
   isPartialPreview?: boolean;
   tone?: "primary" | "danger";
@@ -34,7 +36,7 @@ export function Action(props: Props): VNode | null {
   const { may } = useSite();
   // As they were at the click: people confirm what they saw, whatever the page learns meanwhile.
   const [opened, open] = useState<Props | null>(null);
-  if (![props.needs].flat().some(may)) return null;
+  if (props.needs && ![props.needs].flat().some(may)) return null;
   return (
     <>
       <button type="button" class={props.tone} onClick={() => open(props)}>
@@ -51,6 +53,7 @@ function Dialog({
   tone = "primary",
   preview,
   isPartialPreview,
+  statesEffect,
   run,
   done,
   children,
@@ -91,7 +94,7 @@ function Dialog({
     setError("");
     try {
       const isConfirmed = !!question || (!!preview && !isPartialPreview);
-      const warnings = await asChange(isConfirmed, () => run(given, setBusy));
+      const warnings = await asChange(isConfirmed || !!statesEffect, () => run(given, setBusy));
       dialog.current?.close();
       tell([done, ...(isConfirmed ? [] : warnings)].join(" "));
     } catch (failure) {
@@ -122,6 +125,7 @@ function Dialog({
         )}
         <div class="stack" aria-live="polite">
           {outlook}
+          {question !== "" && <b>Nothing has changed yet.</b>}
           {question !== "" &&
             question.split("\n").map((line) => (
               <p key={line} class="notice bad">
@@ -139,7 +143,7 @@ function Dialog({
             Cancel
           </button>
           <button type="submit" class={tone} disabled={!!busy || (preview && !outlook)}>
-            {busy || (question ? "Confirm" : label)}
+            {busy || (question ? `Yes, ${label.replace(/^./, (first) => first.toLowerCase())}` : label)}
           </button>
         </div>
       </form>

@@ -36,12 +36,12 @@ export function Download({ label, file, content }: Props): VNode {
 }
 
 /** Shows a command with a button that copies it. Quote every value in it with shellWord(). */
-export function Command({ text }: { text: string }): VNode {
+export function Command({ text, what = "command" }: { text: string; what?: string }): VNode {
   const { tell } = useSite();
   const copy = (): Promise<void> =>
     navigator.clipboard.writeText(text).then(
-      () => tell("Copied the command."),
-      (error) => tell(`Select the command and copy it yourself. ${reasonOf(error)}`),
+      () => tell(`Copied the ${what}.`),
+      (error) => tell(`Select the ${what} and copy it yourself. ${reasonOf(error)}`),
     );
   return (
     <div class="command">

@@ -55,6 +55,7 @@ export function Choices({
   chosen = [],
   empty,
   descriptions,
+  wordOf = (one) => one,
 }: {
   name: string;
   label: string;
@@ -62,6 +63,7 @@ export function Choices({
   chosen?: string[];
   empty?: string;
   descriptions?: Record<string, string>;
+  wordOf?: (one: string) => string;
 }): VNode {
   const missing = chosen.filter((one) => !all.includes(one));
   return (
@@ -75,7 +77,7 @@ export function Choices({
               {descriptions[one]} <small>{one}</small>
             </span>
           ) : (
-            one
+            wordOf(one)
           )}
           {missing.includes(one) && <span class="state bad">does not exist</span>}
         </label>

@@ -117,7 +117,8 @@ class Build(unittest.TestCase):
         subprocess.run(["dpkg-deb", "--build", root, self.folder], check=True, stdout=subprocess.DEVNULL)
         content = self.written()
         of_npm = [one for one in content["packages"] if "pkg:npm/" in str(one["externalRefs"])]
-        self.assertEqual([(one["name"], one["licenseDeclared"]) for one in of_npm], [("preact", "MIT")])
+        self.assertEqual([(one["name"], one["licenseDeclared"]) for one in of_npm],
+                         [("preact", "MIT"), ("uqr", "MIT")])
         self.assertIn(sbom.relation("SPDXRef-thing-server", "STATIC_LINK", "SPDXRef-preact"),
                       content["relationships"])
 
