@@ -1,5 +1,6 @@
 #include "cli/confirm.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/earlier/missing_routes.hpp"
 
 #include <boost/json.hpp>
@@ -37,8 +38,17 @@ result<void> prompt(const session& s, const std::string& warning, const error& r
   std::cerr << warning << " Type yes to continue:\n";
   std::string answer;
   std::getline(std::cin, answer);
+  answer = text::lower_case(text::trimmed(answer, " \t\r"));
   s.remarks().has_consent = answer == "yes";
-  return s.remarks().has_consent ? result<void>() : refusal;
+  if (s.remarks().has_consent)
+    return {};
+  auto out = refusal;
+  if (out.field == "--yes") { // The option is for scripts, but it also decides the exit code.
+    out.check = cancelled_check;
+    out.message = std::string("Cancelled. Nothing has changed.") +
+                  (answer == "y" ? " To agree, type the whole word yes." : "");
+  }
+  return out;
 }
 
 bool asks_at_terminal(const session& s, bool yes) {

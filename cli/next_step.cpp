@@ -2,9 +2,12 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/known_names.hpp"
 #include "cli/readable.hpp"
+#include "cli/setup/context.hpp"
+#include "cli/setup/local_server.hpp"
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
 
@@ -40,6 +43,28 @@ std::string about_unknown(const unknown_name& name) {
     out += ", and `custos provider create " + text::shell_operand(name.typed) +
            " --native` creates it";
   return out;
+}
+
+/// Returns the whole message for a person without a login.
+std::string about_missing_login() {
+  if (!selected_site().empty())
+    return "custos: you are not logged in to the site " + text::printable(selected_site()) +
+           ". `custos login --list` shows your logins, and the first one needs no --site.";
+  return std::string("custos: you are not logged in. ") +
+         (is_root_on_server()
+              ? "On this server, run `custos login --local`."
+              : "Run `custos login` with the token of an invitation. For a new site, "
+                "run `custos init NAME` on its first server.");
+}
+
+/// Returns a message that replaces the error at a terminal, or an empty text.
+std::string plain_complaint(const error& e, const global_options& given) {
+  if (e.field == "--coordinator" && given.coordinator.empty())
+    return about_missing_login();
+  // A login has one of the three roles, so the name of a privilege would not help.
+  if (e.reason == cause::missing_privilege && given.user.empty())
+    return "custos: your role does not allow this. Ask an administrator.";
+  return "";
 }
 
 } // namespace
@@ -80,10 +105,21 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
 
 void explain_failure(const error& e, session& s, const CLI::App& command) {
   const bool is_at_terminal = ::isatty(STDERR_FILENO) != 0 && s.options().output != "json";
+  const auto plain = is_at_terminal ? plain_complaint(e, s.options()) : "";
+  if (e.check == cancelled_check || !plain.empty()) {
+    std::cerr << (plain.empty() ? e.message : plain) << "\n";
+    return;
+  }
   auto complaint = complaint_of(is_at_terminal ? readable_error(e) : e);
   auto next = next_step(e, s.options(), runtime::system_clock_source()());
-  if (e.code == errc::unauthenticated && command.get_name() == "join")
-    next = "Ask an administrator for a new token from `custos cluster token`.";
+  const auto& name = command.get_name();
+  if (e.code == errc::unauthenticated && name == "join")
+    next = "Ask an administrator for a new token from `custos server token`.";
+  else if ((name == "join" || name == "init" || name == "login") &&
+           (e.code == errc::unauthenticated || e.code == errc::forbidden))
+    next.clear(); // These commands need no login, and their errors name the next step.
+  else if (next.empty() && s.uses_nodes() && e.code == errc::unavailable)
+    next = "Check that most servers are running, and that this machine can reach them.";
   if (e.code == errc::not_found && s.refused_by_server()) {
     const auto unknown = find_unknown_name(s, command);
     if (unknown && is_at_terminal && e.reason == cause::no_such_object)

@@ -297,6 +297,16 @@ error readable_error(error e) {
   e.message = runtime::usage::plain_refusal(e.message);
   if (e.field.empty()) // The coordinator puts the field into its message.
     e.message = without_pointer(e.message);
+  // These errors are sentences, which need no name of an argument before them.
+  if (e.code == errc::not_found || e.code == errc::already_exists || e.code == errc::forbidden ||
+      e.code == errc::unauthenticated) {
+    const name_set arguments{"name", "NAME", "number", "secret", "token", "client certificate"};
+    if (const auto subject = leading_subject(e.message);
+        e.field.empty() && is_one_of(subject, arguments))
+      e.message.erase(0, subject.size() + 2);
+    else if (is_one_of(e.field, arguments))
+      e.field.clear();
+  }
   return e;
 }
 

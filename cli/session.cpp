@@ -11,10 +11,12 @@
 #include "adapters/process/output.hpp"
 #include "adapters/process/password_input.hpp"
 #include "adapters/rocksdb/data_format.hpp"
+#include "adapters/text/invisible.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/cluster/node_names.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/coordinator/sign_in_commands.hpp"
 #include "cli/declarative/commands.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/fallback/node_fallback.hpp"
@@ -427,7 +429,8 @@ std::string complaint_of(const error& e) {
     add("event " + std::to_string(*e.event));
   if (e.retry_after_s)
     add("try again in " + std::to_string(*e.retry_after_s) + " s");
-  return text::printable(details.empty() ? out : out + " (" + details + ")");
+  return text::with_invisible_shown(
+      text::printable(details.empty() ? out : out + " (" + details + ")"));
 }
 
 namespace {
@@ -486,7 +489,7 @@ int run(int argc, const char* const* argv) {
   global_options o;
   runtime::program app(
       "custos",
-      "The command line of Custos: sets up clusters, trust, base images and key providers.",
+      "The command line of Custos: sets up a site, and decides which hosts get which keys.",
       "  custos init prod\n"
       "  custos host join-token --life-seconds 12h\n"
       "  custos host approve web-1 --as-image web\n"
@@ -507,7 +510,7 @@ int run(int argc, const char* const* argv) {
         add_event_commands,     vcenter::add_commands,     add_demo_command,
         add_init_command,       add_restore_command,       add_recover_command,
         add_node_join_command,  add_login_commands,        add_undo_command,
-        add_password_commands,  add_software_commands})
+        add_password_commands,  add_software_commands,     add_sign_in_commands})
     add(commands);
   app.app().require_subcommand(0, 1);
   if (const auto code = app.parse(argc, argv))

@@ -205,6 +205,7 @@ private:
 };
 
 void add_cluster_commands(command_set& commands);
+void add_server_token_command(command_set& commands, CLI::App* group);
 void add_trust_commands(command_set& commands);
 void add_ca_commands(command_set& commands, CLI::App* group);
 void add_denial_commands(command_set& commands, CLI::App* group);
@@ -254,6 +255,9 @@ std::string segment(const std::string& text);
 
 /// The check of an error that says: this is not as it should be, and nothing was done about it.
 inline constexpr const char* differs_check = "differs";
+
+/// The check of the error for a question that a person has not answered with yes.
+inline constexpr const char* cancelled_check = "cancelled";
 
 /// Exit code of a failed command (adapters/process/exit_codes.hpp).
 int exit_code_of(const error& e, bool refused_by_server);

@@ -303,8 +303,12 @@ std::vector<status_line> status_lines(const protocol::overview& site, std::int64
     sheet.add_findings({"Key access", "Rules", "Lost keys", "Rotation", "Key owners", "Enrolment"},
                        cluster.cluster);
     if (cluster.open_enrolment == false && site.unlisted_hosts <= 0)
-      sheet.add_summary("Enrolment",
-                        {"Enrolment", "closed: only hosts that joined or were added can attest"});
+      sheet.add_summary(
+          "Enrolment",
+          is_for_people
+              ? status_line{"New hosts", "can attest only after they have joined or were added"}
+              : status_line{"Enrolment",
+                            "closed: only hosts that joined or were added can attest"});
     sheet.add_findings({"Changes"}, cluster.cluster);
   }
   if (site.certificates)

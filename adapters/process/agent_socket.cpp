@@ -40,9 +40,12 @@ result<files::descriptor> connect_to_agent(const std::string& path, unsigned tim
       socket && ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) == 0 &&
       ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) == 0 &&
       ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&where), sizeof where) == 0;
-  if (!there)
-    return make_error(errno == EACCES ? errc::forbidden : errc::unavailable,
-                      "the host agent cannot be reached at " + path + ": " + files::reason());
+  if (const bool is_denied = errno == EACCES; !there)
+    return make_error(is_denied ? errc::forbidden : errc::unavailable,
+                      "the host agent cannot be reached at " + path + ": " + files::reason() +
+                          (is_denied ? ". Run the command as root"
+                                     : ". On a new host, run `custos-host join` first. Otherwise "
+                                       "check `systemctl status custos-host`"));
   return socket;
 }
 

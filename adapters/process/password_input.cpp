@@ -3,8 +3,10 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/files/descriptor.hpp"
 #include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 
+#include <iostream>
 #include <string_view>
 #include <termios.h>
 #include <unistd.h>
@@ -79,10 +81,8 @@ private:
   bool silent_ = false;
 };
 
-} // namespace
-
-result<crypto::secret_bytes> read_password(const std::string& file, const std::string& whose,
-                                           bool is_new) {
+result<crypto::secret_bytes> read_or_ask(const std::string& file, const std::string& whose,
+                                         bool is_new) {
   if (file == "-")
     return read_line(STDIN_FILENO);
   if (!file.empty()) {
@@ -102,6 +102,17 @@ result<crypto::secret_bytes> read_password(const std::string& file, const std::s
   if (!crypto::equal(first.reveal_secret(), second.reveal_secret()))
     return wrong("expected the same password twice");
   return first;
+}
+
+} // namespace
+
+result<crypto::secret_bytes> read_password(const std::string& file, const std::string& whose,
+                                           bool is_new) {
+  CUSTOS_TRY(auto password, read_or_ask(file, whose, is_new));
+  if (const auto typed = as_text(password.reveal_secret());
+      is_new && text::trimmed(typed, " \t") != typed)
+    std::cerr << "warning: the new password begins or ends with a space, which is a part of it\n";
+  return password;
 }
 
 } // namespace custos::runtime

@@ -3,6 +3,7 @@
 #include "cli/audit/audit_source.hpp"
 #include "cli/audit/change_lines.hpp"
 #include "cli/commands.hpp"
+#include "cli/coordinator/first_login.hpp"
 #include "cli/readable.hpp"
 #include "cli/warn.hpp"
 
@@ -79,7 +80,10 @@ result<void> show_changes(session& s, const changes_arguments& a) {
            " made are missing, because its log cannot be read: " + complaint_of(done.failure()));
     }
   if (is_for_people(s)) {
-    print_sentences(s, found.distinct(), a.all, now);
+    const auto distinct = found.distinct();
+    print_sentences(s, distinct, a.all, now);
+    if (std::ranges::count(distinct, first_login_name, &logged_change::who) != 0)
+      explain_first_login(s);
     return {};
   }
   const auto changes = found.changes();

@@ -14,7 +14,7 @@ result<std::string> fetch_cluster_ca(http::io_pool& pool, const protocol::join_t
   if (!ca || ca->fingerprint() != token.ca_fingerprint)
     return field_error(errc::forbidden, "token",
                        token.url + " is not a node of the cluster that issued this token. Check "
-                                   "that the token comes from `custos cluster token`");
+                                   "that the token comes from `custos server token`");
   return ca->pem();
 }
 

@@ -4,6 +4,8 @@
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/cluster/credentials.hpp"
 #include "cli/cluster/node_key_options.hpp"
@@ -19,9 +21,11 @@
 #include "cli/readable.hpp"
 #include "cli/session.hpp"
 #include "cli/setup/context.hpp"
+#include "cli/warn.hpp"
 #include "cluster/backup/restore.hpp"
 #include "cluster/secrets/data_key_rotation.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/key_list.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
@@ -194,22 +198,36 @@ struct restore_arguments {
   std::string cluster_address;
   node_key_arguments node_key;
   std::string admin_dir;
-  std::string admin_name{cluster::first_administrator};
+  std::string admin_name;
   bool takes_over = false;
 };
 
-/// A certificate opens what its principal may do: there must be one.
-result<void> check_administrator(const backup::cluster_content& content, const std::string& name) {
-  std::string known;
+/// Returns the name for the new certificate. Without `wanted`, that is the first administrator or,
+/// after its removal, the only person left. Fails if the backup has no such administrator.
+result<std::string> choose_administrator(const backup::cluster_content& content,
+                                         const std::string& wanted) {
+  const auto name = wanted.empty() ? std::string(cluster::first_administrator) : wanted;
+  std::vector<std::string> known;
+  std::vector<std::string> people;
   for (const auto& object : content.state.all(object_kind::principal)) {
     if (std::get<principal>(object->value).may != role::administrator)
       continue;
     if (object->name == name)
-      return {};
-    known.append(known.empty() ? "" : ", ").append(object->name);
+      return name;
+    known.push_back(object->name);
+    if (object->name != protocol::coordinator_owner &&
+        !object->name.starts_with(protocol::root_login_prefix))
+      people.push_back(object->name);
+  }
+  if (wanted.empty() && people.size() == 1) {
+    warn("The backup has no administrator " + name + ", so the new certificate is for " +
+         people.front() + ".");
+    return people.front();
   }
   return field_error(errc::invalid_argument, "--admin-name",
-                     "expected an administrator of the backup: " + known);
+                     "the backup has no administrator " + text::printable(name) +
+                         ". Repeat the command with --admin-name and one of these: " +
+                         text::joined(people.empty() ? known : people));
 }
 
 result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
@@ -228,10 +246,11 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
   CUSTOS_TRY(options.node_key, node_key_request_of(a.node_key));
   runtime::sort_addresses(a.addresses, options.node.dns_names, options.node.ip_addresses);
   cluster::client_credentials issued;
+  std::string administrator;
   if (!a.admin_dir.empty()) {
-    CUSTOS_CHECK(check_administrator(content, a.admin_name));
-    CUSTOS_CHECK(prepare_folder(a.admin_dir, a.admin_name));
-    CUSTOS_TRY(issued, issue_for_restore(content, a.admin_name));
+    CUSTOS_TRY(administrator, choose_administrator(content, a.admin_name));
+    CUSTOS_CHECK(prepare_folder(a.admin_dir, administrator));
+    CUSTOS_TRY(issued, issue_for_restore(content, administrator));
   }
   CUSTOS_TRY(const auto keys, backup::restore_cluster(options, content));
   warn_of_key_file(s, options.node_key.choice);
@@ -242,11 +261,11 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
                    {"revision", content.state.revision()},
                    {"fingerprint", content.state.fingerprint()}};
   if (!a.admin_dir.empty()) {
-    CUSTOS_CHECK(write_credentials(a.admin_dir, a.admin_name, issued.certificate_pem,
+    CUSTOS_CHECK(write_credentials(a.admin_dir, administrator, issued.certificate_pem,
                                    issued.private_key_pem));
     CUSTOS_CHECK(write_authority(s, a.admin_dir, issued.ca_pem));
-    shown["administrator"] = a.admin_dir + "/" + a.admin_name + ".crt";
-    shown["private_key"] = a.admin_dir + "/" + a.admin_name + ".key";
+    shown["administrator"] = a.admin_dir + "/" + administrator + ".crt";
+    shown["private_key"] = a.admin_dir + "/" + administrator + ".key";
     shown["ca"] = a.admin_dir + "/ca.crt";
   }
   return shown;
@@ -271,11 +290,22 @@ result<bj::object> restore_backup(session& s, const restore_arguments& a) {
 
 // ---- the commands -------------------------------------------------------------------------------
 
+std::string describe_site_backup(const bj::object& made) {
+  const auto confirmed = text::joined(json::texts_of(made, "confirmed_providers"));
+  const auto passphrase = json::text_of(made, "passphrase_file");
+  return "The site is backed up." +
+         (confirmed.empty() ? ""
+                            : " The newest primary keys of " + confirmed + " are in use now.") +
+         (passphrase.empty() ? "" : " The passphrase in " + passphrase + " opens the backup.");
+}
+
 result<bj::value> back_up(session& s, const backup_request& a) {
   const bool names_a_server = !a.node.empty() || a.from_coordinator || a.local;
   CUSTOS_TRY(auto made, names_a_server ? create_backup(s, a) : back_up_site(s, a));
-  if (!names_a_server || !is_for_people(s))
+  if (!is_for_people(s))
     return bj::value(std::move(made));
+  if (!names_a_server)
+    return bj::value(describe_site_backup(made));
   return bj::value(std::string("Backed up the ") +
                    (a.from_coordinator ? "coordinator" : "cluster") + " to " + a.out +
                    ". Keep a copy on another machine.");
@@ -340,8 +370,9 @@ void add_restorers(command_set& commands, CLI::App* group) {
                     "End the era of the old cluster, so that its nodes stop if they return");
   add_folder(restore, "--admin-dir", r.admin_dir,
              "Folder for a new administrator certificate; default: none is created");
-  restore->add_option("--admin-name", r.admin_name, "Name of the administrator")
-      ->capture_default_str();
+  restore->add_option(
+      "--admin-name", r.admin_name,
+      "Name of the administrator; default: admin, or else the only one of the backup");
 
   const auto [put, o] =
       commands.command(group, "restore-object",

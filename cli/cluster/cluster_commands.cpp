@@ -376,17 +376,21 @@ void add_offline_commands(command_set& commands, CLI::App* group) {
 
 } // namespace
 
-void add_cluster_commands(command_set& commands) {
-  auto* const group = commands.group("cluster", "Nodes of the trust authority cluster");
-  add_offline_commands(commands, group);
-  add_end_era_command(commands, group);
+void add_server_token_command(command_set& commands, CLI::App* group) {
   const auto [token, t] = commands.command(
-      group, "token", "Create a token with which one node can join", make_join_token);
+      group, "token", "Create a token with which one server can join", make_join_token);
   token->add_option("--node", t.node,
                     "Name or URL of the node through which the new one joins; default: any");
   add_number(token, "--life-seconds", t.life_s, cluster::join_token_life_s_min,
              cluster::join_token_life_s_max, "Lifetime of the token; nodes allow up to one day");
   add_file(token, "--out", t.out, "File for the token, mode 0600; default: standard output");
+}
+
+void add_cluster_commands(command_set& commands) {
+  auto* const group = commands.group("cluster", "Nodes of the trust authority cluster");
+  add_offline_commands(commands, group);
+  add_end_era_command(commands, group);
+  add_server_token_command(commands, group);
 
   const auto [issue, i] = commands.command(
       group, "certificate",

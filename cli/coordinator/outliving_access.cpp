@@ -24,7 +24,9 @@ result<void> read_access_changes(const audit_source& from, const std::string& na
   const std::vector<audit::record_query> queries =
       node.empty() ? std::vector<audit::record_query>{{.actor = name},
                                                       {.action = "user.*"},
-                                                      {.action = "custos:Backups.*"}}
+                                                      {.action = "custos:Backups.*"},
+                                                      {.action = "custos:SignIn.*"},
+                                                      {.action = "custos:Administrators.*"}}
                    : std::vector<audit::record_query>{{.action = "cluster.*"}};
   for (const auto& query : queries)
     CUSTOS_CHECK(read_all(from, query, [&](const std::string& line) -> result<bool> {
@@ -40,6 +42,8 @@ result<void> read_access_changes(const audit_source& from, const std::string& na
 struct leftovers {
   std::string backup;
   std::string recovery_key;
+  std::string sign_in;
+  std::set<std::string> invited;   ///< The people who have accepted the person's links.
   std::set<std::string> passwords; ///< The users whose password the person has chosen.
   std::set<std::string> tokens;    ///< The ids of the person's tokens for nodes.
   std::set<std::string> nodes;     ///< The nodes that have joined with one of them.
@@ -57,6 +61,12 @@ struct leftovers {
       backup = change.time;
     else if (action == "custos:Backups.setRecoveryKey")
       recovery_key = is_own ? change.time : "";
+    else if (action == "custos:SignIn.set" || action == "custos:SignIn.remove")
+      sign_in = is_own && action == "custos:SignIn.set" ? change.time : "";
+    else if (action == "custos:Administrators.accept" && text_of("invited_by") == name)
+      invited.insert(change.object);
+    else if (action == "custos:Administrators.accept" || action == "custos:Administrators.delete")
+      invited.erase(change.object);
     else if (is_own && (action == "user.add" || action == "user.set_password"))
       passwords.insert(change.object);
     else if (action == "user.set_password" || action == "user.set_own_password" ||
@@ -92,6 +102,7 @@ std::vector<std::string> outliving_access(session& s, const std::string& name) {
   for (const auto& change : changes)
     left.take(change, name);
   left.passwords.erase(name);
+  left.invited.erase(name);
   std::vector<std::string> out;
   if (!left.backup.empty())
     out.push_back(name + " downloaded a backup on " + left.backup +
@@ -99,6 +110,12 @@ std::vector<std::string> outliving_access(session& s, const std::string& name) {
   if (!left.recovery_key.empty())
     out.push_back(name + " set the secret that opens the daily backups on " + left.recovery_key +
                   ". Replace it with `custos backup enable --replace`");
+  if (!left.sign_in.empty())
+    out.push_back(name + " chose the sign-in provider and its groups on " + left.sign_in +
+                  ". Check them with `custos sign-in show`");
+  if (!left.invited.empty())
+    out.push_back(name + " invited " + text::joined(left.invited) +
+                  ", who can still log in. If you do not know them, run `custos admin remove`");
   if (!left.passwords.empty())
     out.push_back(name + " chose the password of " + text::joined(left.passwords) +
                   ". Replace it with `custos user set-password`");

@@ -6,6 +6,7 @@
 #include "cli/coordinator/consumer_principals.hpp"
 #include "cli/declarative/access_lists.hpp"
 #include "cli/declarative/documents.hpp"
+#include "cli/declarative/json_escapes.hpp"
 #include "cli/declarative/references.hpp"
 #include "cli/hosts/service_registry.hpp"
 #include "cluster/config/image_file.hpp"
@@ -400,8 +401,10 @@ private:
 } // namespace
 
 result<configuration> read_configuration(std::string_view text, const file_reader& files) {
-  CUSTOS_TRY(auto document, yaml::parse(text, {file_bytes_max, file_depth_max, file_values_max}));
-  return reader(text, std::move(document), files).run();
+  const auto as_yaml = with_yaml_escapes(text);
+  CUSTOS_TRY(auto document,
+             yaml::parse(as_yaml, {file_bytes_max, file_depth_max, file_values_max}));
+  return reader(as_yaml, std::move(document), files).run();
 }
 
 } // namespace custos::declarative

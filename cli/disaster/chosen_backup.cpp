@@ -151,7 +151,9 @@ public:
             field_error(opened.failure().code, shown(one.cluster), opened.failure().message);
     }
     return first_failure.value_or(
-        field_error(errc::not_found, shown_, "it has no backup of a cluster. Name a file"));
+        field_error(errc::not_found, shown_,
+                    "it has no backup of a site. Copy both files of a backup there, from "
+                    "/var/backups/custos on a server or from ~/custos-backups"));
   }
 
   /// Returns whether a backup of the same era as this file of a store had to be passed over.
@@ -370,6 +372,10 @@ result<chosen_backup> choose_backup(const backup_place& place, const opener_argu
     search.print_warnings();
     return chosen;
   }
+  if (std::error_code unreadable; !std::filesystem::exists(place.given, unreadable) && !unreadable)
+    return field_error(errc::not_found, place.given,
+                       "there is no such file or folder. Copy your backups to this machine, and "
+                       "name their folder");
   return open_named(place.given, with, wants_coordinator);
 }
 

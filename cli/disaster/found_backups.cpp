@@ -2,6 +2,7 @@
 
 #include "adapters/crypto/succession.hpp"
 #include "adapters/files/descriptor.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/cluster/site_backup.hpp"
 
@@ -25,14 +26,42 @@ result<backup::header> read_backup_header(const std::string& file) {
   return whole->parts.head;
 }
 
+/// Mail programs, browsers and Windows change the names of files, so the content decides.
+bool is_backup_file(const std::filesystem::path& file) {
+  constexpr std::string_view first_member = R"({"about":{)";
+  if (file.extension() == ".custos-backup")
+    return true;
+  // While a backup is written, it has the ending .XXXXXX or one with the process id after its own.
+  if (file.stem().stem().extension() == ".custos-backup" ||
+      (file.stem().extension() == ".custos-backup" &&
+       file.extension().string().size() == sizeof "XXXXXX"))
+    return false;
+  bytes start(first_member.size());
+  const auto opened = files::open_file(file);
+  return opened && files::read_into(opened.get(), start) && as_text(start) == first_member;
+}
+
+/// Returns the name of a backup's other file, in which the last `from` is replaced, also in
+/// capitals.
+std::string other_half(const std::string& file, const std::string& from, std::string to) {
+  const auto at = text::lower_case(file).rfind("-" + from);
+  if (at == std::string::npos || file.find('/', at) != std::string::npos)
+    return "";
+  if (file[at + from.size()] != from.back())
+    std::ranges::transform(to, to.begin(), [](char c) { return static_cast<char>(c - 'a' + 'A'); });
+  const auto other = std::string(file).replace(at + 1, from.size(), to);
+  std::error_code unreadable;
+  return std::filesystem::exists(other, unreadable) ? other : "";
+}
+
 void add_found_file(const std::string& file, bool is_in_subfolder, found_backups& out) {
   auto head = read_backup_header(file);
   if (!head)
     out.unreadable.push_back(head.failure());
-  if (const std::string_view ending = coordinator_backup_ending; head && file.ends_with(ending))
-    if (std::error_code unreadable; !std::filesystem::exists(
-            file.substr(0, file.size() - ending.size()) + cluster_backup_ending, unreadable))
-      out.halves.emplace(head->about.created, file);
+  if (head && head->about.kind != backup::content_kind::cluster &&
+      text::lower_case(file).find(coordinator_backup_ending) != std::string::npos &&
+      other_half(file, "coordinator", "cluster").empty())
+    out.halves.emplace(head->about.created, file);
   if (!head || head->about.kind != backup::content_kind::cluster)
     return;
   auto& found = out.clusters.emplace_back(
@@ -104,12 +133,7 @@ std::map<std::string, line_of_backups> lines_of(const std::vector<found_backup>&
 } // namespace
 
 std::string coordinator_file_beside(const std::string& cluster) {
-  const std::string_view ending = cluster_backup_ending;
-  if (!cluster.ends_with(ending))
-    return "";
-  const auto other = cluster.substr(0, cluster.size() - ending.size()) + coordinator_backup_ending;
-  std::error_code unreadable;
-  return std::filesystem::exists(other, unreadable) ? other : "";
+  return other_half(cluster, "cluster", "coordinator");
 }
 
 result<found_backups> find_backups(const std::filesystem::path& folder, bool with_subfolders) {
@@ -130,7 +154,7 @@ result<found_backups> find_backups(const std::filesystem::path& folder, bool wit
               field_error(errc::not_found, at->path(), "it is a link to a folder"));
         else if (with_subfolders)
           waiting.push_back(at->path());
-      } else if (at->path().extension() == ".custos-backup" && !at->is_other(gone)) {
+      } else if (!at->is_other(gone) && is_backup_file(at->path())) {
         add_found_file(at->path(), current != folder, out);
       }
     }

@@ -238,6 +238,10 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
       // Even if the name was used again, the backup has the password of the person who was removed.
       out.removed_users.push_back(change.name());
       is_repeated = true;
+    } else if (change.action == "custos:SignIn.set" || change.action == "custos:SignIn.remove") {
+      // The backup's setting may admit groups that have lost their role since.
+      out.ends_sign_in = out.ends_sign_in || change.time >= backup_created;
+      is_repeated = change.action == "custos:SignIn.remove" && change.time >= backup_created;
     } else if (last[subjects[i]] == i) {
       CUSTOS_TRY(is_repeated, repeat_restriction(state, change, subjects[i]));
     }

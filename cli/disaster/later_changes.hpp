@@ -15,6 +15,7 @@ struct repeated_changes {
   std::vector<std::string> removed_users;
   std::vector<withdrawal> withdrawals;
   bool undoes_rekey = false;
+  bool ends_sign_in = false; ///< The sign-in provider was changed or removed after the backup.
 };
 /// Repeats the quarantines, revocations and removals of people that were not undone later.
 /// The result depends only on the arguments, so an interrupted restore can be repeated.

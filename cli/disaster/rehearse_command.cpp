@@ -9,6 +9,9 @@
 #include "cli/disaster/restored_inventory.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/local_coordinator.hpp"
+#include "cli/since.hpp"
+#include "cli/warn.hpp"
+#include "messages/protocol/backup_night.hpp"
 #include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 #include <sstream>
@@ -103,6 +106,22 @@ std::string describe_rehearsal(const rehearsal& done) {
   return out;
 }
 
+/// Lets the console show the outcome. It only warns if the site cannot record it.
+void report_rehearsal(session& s, const rehearsal& done, const std::string& ca_pem) {
+  if (s.options().coordinator.empty())
+    return s.say("The console will not show this rehearsal, because you are not logged in here.");
+  auto body = protocol::encode(
+      protocol::backup_rehearsal{.backup_created = unix_time_of(done.created).value_or(0),
+                                 .opened = done.opened,
+                                 .failed = std::ssize(done.failed),
+                                 .not_tried = done.on_key_servers + done.without_ciphertext,
+                                 .is_remote = protocol::is_store_url(done.backup),
+                                 .has_passed = s.exit_code() == 0});
+  body["ca"] = ca_pem;
+  if (const auto sent = s.ask("POST", std::string("/api/custos/v1/backup/rehearsals"), body); !sent)
+    warn("the console will not show this rehearsal: " + sent.failure().message);
+}
+
 result<boost::json::value> rehearse_restore(session& s, const rehearsal_arguments& a) {
   CUSTOS_TRY(const auto place, a.backup.given.empty() ? place_of_site(s) : a.backup);
   auto with = a.with;
@@ -122,6 +141,7 @@ result<boost::json::value> rehearse_restore(session& s, const rehearsal_argument
   // A real restore would lose the changes in a newer backup that it has to pass over, and it may
   // take the wrong one of two rivals.
   s.set_exit_code(done.failed.empty() && !chosen.has_newer && !chosen.has_rivals ? 0 : 1);
+  report_rehearsal(s, done, keys.ca_certificate.pem());
   return is_for_people(s) ? boost::json::value(describe_rehearsal(done)) : protocol::encode(done);
 }
 

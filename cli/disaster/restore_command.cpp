@@ -33,7 +33,7 @@ result<void> check_new_or_repeated(const restore_plan& plan) {
   const auto earlier = files::read_text_file(restored_from_file, files::pem_file_bytes_max);
   if (earlier && *earlier == description_of(plan))
     return {};
-  auto is_new = check_machine_is_new("restore");
+  auto is_new = check_machine_is_new();
   if (!is_new)
     is_new.failure().message += earlier ? ". To finish an earlier restore, use its arguments"
                                         : ". If this server has survived, use `custos recover`";

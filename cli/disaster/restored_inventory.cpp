@@ -130,6 +130,11 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
   CUSTOS_CHECK(known->add_member({node.name, out.cluster, node.url, node.ca_pem}));
   CUSTOS_CHECK(known->change_id()); // Hosts may have later revisions than the backup.
   CUSTOS_CHECK(known->change_recovery(mark_secret_as_lost));
+  if (later.ends_sign_in)
+    CUSTOS_CHECK(known->change_recovery([](auto& setting) {
+      setting.sign_in = {};
+      setting.sealed_client_secret.clear();
+    }));
   CUSTOS_TRY(const auto callers,
              coordinator::administrators::open(
                  store, {{std::string(cluster::first_administrator), role::administrator}}));

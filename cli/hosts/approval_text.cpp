@@ -2,8 +2,10 @@
 
 #include "adapters/text/natural_order.hpp"
 #include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/earlier/undescribed_approvals.hpp"
+#include "messages/protocol/attestation/change_facts.hpp"
 #include "messages/protocol/attestation/change_words.hpp"
 #include "messages/tpm_fingerprint.hpp"
 #include "runtime/usage/refusal_text.hpp"
@@ -164,6 +166,17 @@ std::vector<change_group> groups_of(const approval_plan& plan) {
   return out;
 }
 
+/// Returns the advice for a new host whose firmware no image has, or an empty text.
+std::string about_new_model(const approval_step& step) {
+  const bool is_new = step.preview || (step.question && step.question->last_image.empty());
+  if (!is_new || step.is_next_boot || step.replaces_tpm ||
+      !attestation::changes_firmware(step.facts))
+    return "";
+  return labelled_line("new model: ",
+                       "if it is one, cancel, and give it its own image: custos host approve " +
+                           text::shell_operand(step.host) + " --as-image NAME");
+}
+
 std::string describe_group(const change_group& group) {
   const auto& step = *group.first;
   auto out = text::joined(group.hosts) + (step.is_next_boot ? ", at the next boot" : "");
@@ -224,7 +237,7 @@ std::string describe_plan(approval_plan plan, const terminal& to) {
     std::ranges::sort(plan, text::natural_less, &approval_step::host);
   std::string out;
   for (const auto& group : groups_of(plan))
-    out += describe_group(group);
+    out += describe_group(group) + (to.is_attached ? about_new_model(*group.first) : "");
   return out + describe_tpms(plan, to.is_attached);
 }
 

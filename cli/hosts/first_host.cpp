@@ -133,7 +133,7 @@ result<void> ask_for_consent(const session& s, const first_host_request& asked, 
     return {};
   const auto refusal =
       field_error(errc::invalid_argument, "--yes",
-                  "not confirmed, so nothing has changed. Use a terminal or --yes");
+                  "without a terminal, this option is needed. Nothing has changed");
   if (!can_prompt(s))
     return refusal;
   if (!equal.empty())
@@ -231,7 +231,14 @@ result<protocol::host_report> approve_refused(session& s, const first_host_reque
 
 result<void> approve_as_image(session& s, const first_host_request& asked) {
   CUSTOS_CHECK(s.without_task());
-  CUSTOS_CHECK(cluster::check_object_name(object_kind::base_image, asked.image));
+  if (!cluster::check_object_name(object_kind::base_image, asked.image))
+    return make_error(
+        errc::invalid_argument,
+        "an image cannot be named \"" + asked.image +
+            "\". Choose a name of A-Z a-z 0-9 . _ - that begins with a letter or digit");
+  if (!asked.dry_run && asks_at_terminal(s, asked.yes) &&
+      lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
+    return make_error(errc::forbidden, "your role may not make images. Ask an administrator");
   CUSTOS_TRY(auto status, attest_again(s, asked.host));
   bj::object shown{{"host", asked.host}};
   approval_plan equal;

@@ -83,7 +83,7 @@ void show_hosts(const session& s, const std::vector<coordinator::host_state>& ho
   if (s.options().output == "json")
     return s.show(coordinator::json_of(hosts));
   if (hosts.empty())
-    return s.say("There are no such hosts.");
+    return s.say("There are no such hosts. To add one, run `custos host join-token`.");
   runtime::print_unfiltered(table_of(hosts, runtime::system_clock_source()(), this_terminal()));
   const auto claims_kernel = [](const coordinator::host_state& host) {
     const auto* const kernel = coordinator::summary_fact(host.running, "kernel");

@@ -158,7 +158,8 @@ result<bool> confirm_plan(const session& s, const approve_arguments& a, const ap
   if (named.size() < plan.size())
     names += " and " + std::to_string(plan.size() - named.size()) + " more";
   const auto refusal = field_error(errc::invalid_argument, "--yes",
-                                   "expected, to approve " + names + ". Nothing has changed");
+                                   "without a terminal, this option is needed to approve " + names +
+                                       ". Nothing has changed");
   if (!can_prompt(s))
     return refusal;
   std::cout << describe_plan(plan) << also;
@@ -182,12 +183,26 @@ bool is_alike(const approval_step& named, const approval_step& other) {
     return true;
   if (changed_parts_of(named) == changed_parts_of(other))
     warn(other.host + " is left out: " +
-         (can_compare ? "it has the same description as " + named.host +
-                            " but different measurements. Check it with `custos image explain " +
-                            text::shell_operand(other.host) + "`."
-                      : "a node reported no digest to compare. Upgrade the nodes and run `custos "
-                        "host attest`, or approve this host by itself."));
+         (can_compare
+              ? "it has the same description as " + named.host +
+                    " but different measurements. If it is another model or has another image, "
+                    "approve it separately. Otherwise check it with `custos image explain " +
+                    text::shell_operand(other.host) + "`."
+              : "a node reported no digest to compare. Upgrade the nodes and run `custos "
+                "host attest`, or approve this host by itself."));
   return false;
+}
+
+/// Returns what to do about a host that has nothing to approve.
+std::string why_not_waiting(session& s, const std::string& name) {
+  const auto all = read_hosts(s, {});
+  if (all && std::ranges::any_of(*all, [&name](const host_state& one) {
+        return one.host == name && one.state == "quarantined";
+      }))
+    return "It is in quarantine, which an administrator ends with `custos host quarantine " +
+           text::shell_operand(name) + " off`";
+  return "If it has a new mainboard, start it with its recovery key first, and try again after a "
+         "minute";
 }
 
 /// Returns the steps for the named hosts, followed by those that --all or --like adds.
@@ -210,9 +225,7 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
           "host " + name + " does not wait for an approval: see `custos host list`. " +
               (a.like ? "To share its firmware, run `custos image firmware IMAGE --from " +
                             text::shell_word(name) + "`"
-                      : "An approval does not end a quarantine. A host with a new TPM must be "
-                        "running, so start it with its recovery key first, and try again after a "
-                        "minute"));
+                      : why_not_waiting(s, name)));
     CUSTOS_TRY(out.emplace_back(), plan_approval(s, *named, preview));
     hosts.erase(named);
   }

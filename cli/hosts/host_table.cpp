@@ -36,7 +36,9 @@ std::string image_cell(const coordinator::host_state& host, const terminal& to) 
 }
 
 std::string why_cell(const coordinator::host_state& host, const terminal& to) {
-  auto why = to.is_attached ? runtime::usage::plain_refusal(host.why) : host.why;
+  auto why = to.is_attached
+                 ? runtime::usage::without_change_digest(runtime::usage::plain_refusal(host.why))
+                 : host.why;
   std::ranges::replace(why, '\n', ' ');
   if (host.running && host.running->arguments)
     why.append(why.empty() ? "" : "; ")

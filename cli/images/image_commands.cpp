@@ -7,6 +7,7 @@
 #include "cli/commands.hpp"
 #include "cli/images/image_firmware.hpp"
 #include "cli/inputs.hpp"
+#include "cli/readable.hpp"
 #include "messages/configuration/config_codec.hpp"
 
 #include <algorithm>
@@ -79,7 +80,12 @@ bj::value as_table(const bj::value& answer) {
 
 result<bj::value> list_images(session& s) {
   CUSTOS_TRY(const auto answer, s.ask("GET", base_images_path(s)));
-  return s.options().output == "json" ? answer : as_table(answer);
+  auto rows = s.options().output == "json" ? answer : as_table(answer);
+  if (is_for_people(s) && rows.is_array()) // `custos image show` has these.
+    for (auto& row : rows.get_array())
+      for (const char* const column : {"bank", "pcrs"})
+        row.get_object().stable_erase(column);
+  return rows;
 }
 
 struct show_arguments {

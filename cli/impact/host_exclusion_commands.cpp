@@ -58,7 +58,7 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
   CUSTOS_TRY(const bool is_everywhere, std::move(answer));
   if (s.options().output == "json")
     return bj::value();
-  s.say(is_on ? a.host + " is in quarantine and gets neither tokens nor keys" +
+  s.say(is_on ? a.host + " is in quarantine and gets no keys" +
                     (is_everywhere ? "." : " from the other nodes.") + held_keys(s, a.host)
               : a.host + " is not in quarantine any more.");
   return bj::value();

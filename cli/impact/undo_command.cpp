@@ -4,8 +4,10 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/confirm.hpp"
+#include "cli/coordinator/first_login.hpp"
 #include "cli/readable.hpp"
 #include "cli/session.hpp"
+#include <algorithm>
 
 namespace custos::cli {
 
@@ -44,8 +46,13 @@ result<bj::value> list_numbered_changes(session& s) {
                               {"undo", state},
                               {"change", text_of_change(s, json::object_in(item))}});
   }
-  return rows.empty() ? bj::value("There are no recent changes that you may see.")
-                      : bj::value(std::move(rows));
+  if (rows.empty())
+    return bj::value("There are no recent changes that you may see.");
+  s.show(rows);
+  if (std::ranges::any_of(rows,
+                          [](const auto& row) { return text_in(row, "user") == first_login_name; }))
+    explain_first_login(s);
+  return bj::value();
 }
 
 std::string describe_undo(const session& s, const std::string& start, const bj::object& answer) {

@@ -11,6 +11,7 @@
 #include "cli/readable.hpp"
 #include "cli/rekey/key_switch.hpp"
 #include "cli/rekey/rekey_command.hpp"
+#include "cli/rekey/server_list_command.hpp"
 #include "cli/since.hpp"
 #include "cli/warn.hpp"
 
@@ -49,8 +50,7 @@ result<bj::value> remove_server(session& s, const std::string& name) {
       std::ranges::count(nodes.members, name, &protocol::reported_node::node) != 0;
   if (!has_node && !has_coordinator)
     return field_error(errc::not_found, "NAME",
-                       "no server is named " + name +
-                           ". See `custos cluster status` and `custos coordinator list`");
+                       "no server is named " + name + ". `custos server list` shows the servers");
   if (has_coordinator && coordinator->active)
     return field_error(errc::invalid_argument, "NAME",
                        "nothing was changed, because " + name + " has the active coordinator. " +
@@ -87,7 +87,9 @@ result<bj::value> remove_server(session& s, const std::string& name) {
 } // namespace
 
 void add_server_commands(command_set& commands) {
-  auto* const group = commands.group("server", "Machines that run a node and a coordinator");
+  auto* const group = commands.group("server", "The machines that give hosts their keys");
+  add_server_list_command(commands, group);
+  add_server_token_command(commands, group);
   const auto [remove, name] = commands.command(
       group, "remove", "Remove a server that is lost or retired, and withdraw its access",
       remove_server);

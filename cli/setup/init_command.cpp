@@ -6,6 +6,7 @@
 #include "adapters/files/files.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/commands.hpp"
+#include "cli/coordinator/first_login.hpp"
 #include "cli/disaster/recovery_setup.hpp"
 #include "cli/setup/context.hpp"
 #include "cli/setup/first_providers.hpp"
@@ -31,7 +32,6 @@ namespace bj = boost::json;
 namespace {
 
 constexpr const char* first_fleet = "fleet";
-constexpr const char* first_login_name = "operator";
 constexpr std::uint32_t first_token_life_s = 3600;
 constexpr std::size_t init_choices_bytes_max = 1024;
 
@@ -46,7 +46,7 @@ result<void> check_not_there(const std::filesystem::path& path) {
     return {};
   return field_error(errc::already_exists, path,
                      "this belongs to an earlier setup, and is never overwritten. Use another "
-                     "machine, or run `custos server set-aside --yes`, which deletes nothing");
+                     "machine, or run `custos server set-aside`, which deletes nothing");
 }
 
 /// Records the name and the address. Once the node exists, a repeated run must have the same ones.
@@ -64,11 +64,11 @@ result<void> begin_or_continue(const site_arguments& a, const std::filesystem::p
         "an earlier run was interrupted. To finish it, run `custos init " + *earlier +
             "`. To start over before any host has a key, run `custos server set-aside --yes`");
   }
+  CUSTOS_CHECK(check_machine_is_new());
   if (auto is_new = check_not_there(context); !is_new) {
     is_new.failure().message += ". If it is a login for another site, move it away";
     return is_new;
   }
-  CUSTOS_CHECK(check_machine_is_new("init"));
   CUSTOS_CHECK(check_address(a.server.address));
   if (has_identity(unfinished))
     return field_error(errc::already_exists, unfinished,
@@ -111,7 +111,7 @@ result<bj::object> invite_machines(session& s) {
   CUSTOS_TRY(const auto where, http::parse_url(coordinator));
   CUSTOS_TRY(auto out, invite_servers(s, first_node_url(where.host)));
   out["console"] = coordinator;
-  const protocol::login_token_request first_login{first_login_name, coordinator};
+  const protocol::login_token_request first_login{std::string(first_login_name), coordinator};
   const auto login = token_in(s.ask("POST", login_tokens_path, protocol::encode(first_login)));
   if (login)
     out["login_token"] = *login;
@@ -129,15 +129,15 @@ result<bj::object> build_site(const session& s, const site_arguments& a,
   const auto unfinished = context.parent_path() / "init-unfinished";
   CUSTOS_CHECK(begin_or_continue(a, unfinished, context));
   CUSTOS_CHECK(check_client_certificate(a.kmip, a.name, unfinished));
-  s.say("Starting the node...");
+  s.say("Starting the server...");
   CUSTOS_CHECK(start_first_node(s, a.name, a.server, unfinished));
-  s.say("Starting the coordinator...");
+  s.say("Starting its console...");
   CUSTOS_CHECK(start_first_coordinator(a.server, unfinished));
   global_options options;
   options.output = s.options().output;
   apply_context(unfinished, options);
   session admin(options);
-  s.say("Creating the key providers disk and root, and the first backup...");
+  s.say("Creating the primary keys disk and root, and the first backup...");
   CUSTOS_CHECK(configure_site(admin, a));
   CUSTOS_CHECK(create_first_providers(admin, a.kmip, unfinished));
   CUSTOS_CHECK(set_recovery_secret(admin));
@@ -188,15 +188,22 @@ result<void> init_site(session& s, const site_arguments& given) {
 
 } // namespace
 
-result<void> check_machine_is_new(const std::string& command) {
+result<void> check_has_no_node() {
+  if (!cluster::is_initialized(node_data_folder))
+    return {};
+  return make_error(
+      errc::already_exists,
+      "this machine is a server already, so nothing was changed. To add a server to its "
+      "site, get a token from `custos server token`. Only if the site has removed it, "
+      "or was restored without it, run `custos server set-aside` and try again");
+}
+
+result<void> check_machine_is_new() {
+  CUSTOS_CHECK(check_has_no_node());
   for (const auto& path :
        {coordinator_data_folder / "db", coordinator_data_folder / "group",
         std::filesystem::path(coordinator_key_file), std::filesystem::path(cluster_ca_file)})
     CUSTOS_CHECK(check_not_there(path));
-  if (cluster::is_initialized(node_data_folder))
-    return field_error(errc::already_exists, node_data_folder,
-                       "this machine is a node already. `custos " + command +
-                           "` needs a new one, or `custos server set-aside --yes`");
   return {};
 }
 
@@ -219,14 +226,15 @@ void print_invitations(const session& s, const std::string& name, const bj::obje
       std::cout << "\n"
                 << where << ":\n    " << command << " " << shown_token(s, use, *text) << "\n";
   };
-  std::cout << "The cluster " << name << " is running. Its console is at "
+  std::cout << "The site " << name << " is running. Its console is at "
             << text_in(site, "console").value_or("") << "\nTo log in there, first run `"
             << command_for_site("password")
             << "`.\nEach token below works once, "
                "within an hour. Keep them secret.\n";
   line("On a second server", "custos join", "second_node_token", runtime::token_use::server);
   line("On a third server", "custos join", "third_node_token", runtime::token_use::server);
-  line("On your own machine", "custos login", "login_token", runtime::token_use::login);
+  line("On your own machine, to log in as an administrator with the name operator", "custos login",
+       "login_token", runtime::token_use::login);
   line("On the first host", "custos-host join", "host_token", runtime::token_use::host);
   if (site.contains("host_token")) // A restored site keeps its settings.
     std::cout << "\nWe recommend `custos trust settings --strict-changes true`.\nScripts then need "
@@ -234,12 +242,11 @@ void print_invitations(const session& s, const std::string& name, const bj::obje
 }
 
 void add_init_command(command_set& commands) {
-  const auto [c, a] = commands.command(
-      commands.root(), "init",
-      "Create a cluster on this machine with a coordinator, key providers and a first backup, and "
-      "print the commands for the other machines",
-      init_site);
-  c->add_option("name", a.name, "Name of the cluster")->required();
+  const auto [c, a] = commands.command(commands.root(), "init",
+                                       "Create a site with this machine as its first server, and "
+                                       "print the commands for the other machines",
+                                       init_site);
+  c->add_option("name", a.name, "Name of the site")->required();
   a.server.add_to(c);
   a.kmip.add_to(c);
 }

@@ -159,7 +159,7 @@ result<void> join_coordinator(const server_arguments& server, const std::string&
 result<global_options> as_local_coordinator(const session& s, const std::string& passphrase_file) {
   if (::geteuid() != 0 || ::access(coordinator_key_file.c_str(), R_OK) != 0)
     return make_error(errc::forbidden, std::string("this needs ") + coordinator_key_file +
-                                           ". Run it as root on a server with a coordinator");
+                                           ". Run it as root on one of the site's servers");
   const auto& given = s.options();
   global_options out;
   out.output = given.output;

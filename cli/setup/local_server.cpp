@@ -50,8 +50,10 @@ result<void> check_installed(const std::string& program) {
   std::error_code unreadable;
   if (const auto file = runtime::machine_path("/etc/custos/" + program + ".toml");
       !std::filesystem::exists(file, unreadable))
-    return field_error(errc::not_found, file,
-                       "the file is missing. Install the package custos-" + program);
+    return make_error(errc::not_found, "this command is for a server, and " + std::string(file) +
+                                           " is missing. Run it on a server, or install the "
+                                           "package custos-server, which includes custos-" +
+                                           program);
   if (::geteuid() != 0 && runtime::this_demo_machine() == nullptr)
     return make_error(errc::forbidden, "this command sets up system services. Run it as root");
   return {};

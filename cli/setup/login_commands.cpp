@@ -11,10 +11,12 @@
 #include "cli/setup/context.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
+#include "cli/warn.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/protocol/contract_error.hpp"
 #include "messages/protocol/join_token.hpp"
 #include "messages/protocol/token_requests.hpp"
+#include "runtime/usage/durations.hpp"
 
 #include <boost/json.hpp>
 
@@ -78,7 +80,7 @@ result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
   if (a.is_local != a.token.empty())
     return field_error(
         errc::invalid_argument, "--local",
-        "give either a token from `custos admin token`, or this option as root on a server");
+        "to log in, add the token of your invitation. As root on a server, add --local instead");
   protocol::join_token token;
   if (!a.is_local) {
     CUSTOS_TRY(token, read_login_arguments(a.token));
@@ -137,8 +139,9 @@ result<bj::value> log_in_or_list(session& s, const login_arguments& a) {
 
 struct login_token_arguments {
   std::string name;
-  std::string role = "administrator";
+  std::string role; ///< Scripts of earlier releases leave it out, for an administrator.
   std::uint32_t life_s = 3600;
+  bool is_link = false;
 };
 
 result<bj::value> create_login_token(session& s, const login_token_arguments& a) {
@@ -147,15 +150,27 @@ result<bj::value> create_login_token(session& s, const login_token_arguments& a)
     path += "?cluster=" + segment(s.options().cluster);
   CUSTOS_TRY(const auto url, s.coordinator());
   protocol::login_token_request body{a.name, url, a.life_s};
-  if (a.role != "administrator") // Coordinators of earlier releases refuse this member.
+  if (!a.role.empty() &&
+      a.role != "administrator") // Coordinators of earlier releases refuse this member.
     body.role = a.role;
   CUSTOS_TRY(const auto answer, s.ask("POST", path, protocol::encode(body)));
   for (const auto& warning : json::texts_of(json::object_in(answer), "warnings"))
     s.warn(warning);
   CUSTOS_TRY(const auto token, needed_text(answer, "token", "the coordinator sent no token"));
+  if (a.role.empty())
+    warn("without --role, " + a.name +
+         " becomes an administrator, who may do everything. If you meant less, run `custos "
+         "join-token revoke " +
+         text_in(answer, "id").value_or("") + "`, and add --role operator or --role auditor");
+  if (a.is_link)
+    return bj::value(runtime::invitation_link(url, token));
   if (is_for_people(s))
-    s.say("Give this token to " + a.name + ", who runs `custos login TOKEN` to become an " +
-          a.role + ".");
+    s.say("Send " + a.name + " this link, which makes them an " +
+          (a.role.empty() ? "administrator" : a.role) + " in a browser:\n\n  " +
+          runtime::invitation_link(url, token) +
+          "\n\nFor the command line, they run `custos login` with this token instead. Only one of "
+          "the two works, and only for " +
+          runtime::usage::exact_duration(a.life_s) + ".");
   return bj::value(shown_token(s, runtime::token_use::login, token));
 }
 
@@ -191,12 +206,14 @@ void add_login_commands(command_set& commands) {
       "admin",
       "Administrators and auditors, who call the coordinator and the nodes with a certificate");
   const auto [create, a] = commands.command(
-      admin, "token", "Invite a colleague: create a token for `custos login`", create_login_token);
+      admin, "token", "Invite a colleague, with a link for a browser or a token for `custos login`",
+      create_login_token);
   create->add_option("NAME", a.name, "Name of the colleague")->required();
   add_choice(create, "--role", a.role, {"administrator", "operator", "auditor"},
              "An auditor reads everything except secrets. An operator also approves boots and "
-             "quarantines hosts. An administrator may do everything");
+             "quarantines hosts. An administrator, the default, may do everything");
   add_number(create, "--life-seconds", a.life_s, 60, 7 * 24 * 3600, "Lifetime of the token");
+  create->add_flag("--link", a.is_link, "Print only the link, also in a script");
 
   const auto path = fixed("/api/custos/v1/join-tokens");
   auto* const group = commands.group(

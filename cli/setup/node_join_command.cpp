@@ -23,12 +23,7 @@ struct node_join_arguments {
 
 result<boost::json::value> join_as_node(session& s, const node_join_arguments& a) {
   CUSTOS_CHECK(check_installed("node"));
-  if (cluster::is_initialized(node_data_folder))
-    return field_error(
-        errc::already_exists, node_data_folder,
-        "this machine is a node already. If it was removed, or the site was restored "
-        "or recovered without it, run `custos server set-aside` first. Otherwise "
-        "start it with `systemctl enable --now custos-node`");
+  CUSTOS_CHECK(check_has_no_node());
   CUSTOS_TRY(const auto token, runtime::read_token_argument(a.token, runtime::token_use::server));
   CUSTOS_CHECK(check_address(a.server.own_address()));
   cluster::node_request request;
@@ -77,7 +72,7 @@ void add_node_join_command(command_set& commands) {
                        "Add this machine to a site as a server, and start it", join_as_node);
   c->add_option(
        "token", a.token,
-       "Token from `custos init` or `custos cluster token`, or a file with it; -: standard input")
+       "Token from `custos init` or `custos server token`, or a file with it; -: standard input")
       ->required();
   a.server.add_to(c);
   c->add_flag("--no-coordinator", a.without_coordinator, "Start only a node on this machine");

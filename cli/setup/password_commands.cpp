@@ -5,9 +5,12 @@
 #include "adapters/json/quoted.hpp"
 #include "adapters/process/password_input.hpp"
 #include "cli/commands.hpp"
+#include "cli/confirm.hpp"
 #include "cli/setup/setup_commands.hpp"
+#include "messages/clock.hpp"
 
 #include <boost/json.hpp>
+#include <iostream>
 
 namespace custos::cli {
 
@@ -21,14 +24,40 @@ std::string path_of_user(const std::string& name) {
   return "/api/custos/v1/users/" + segment(name);
 }
 
+/// Shows the secret, and returns a code that fits it. Fails after three wrong ones.
+result<std::string> ask_for_first_code(const coordinator::second_factor& factor) {
+  std::cerr << "Enter this secret in an authenticator app, as a time-based key:\n\n  "
+            << as_text(factor.secret->reveal_secret()) << "\n\n";
+  std::string code;
+  for (int left = 3; left > 0; --left) {
+    std::cerr << "Type the six digits that the app shows:\n";
+    if (!std::getline(std::cin, code))
+      break;
+    std::erase(code, ' ');
+    if (auto trial = factor; coordinator::try_code(trial, code, runtime::system_clock_source()()))
+      return code;
+    std::cerr << "That code does not fit the secret.\n";
+  }
+  return make_error(
+      errc::invalid_argument,
+      "nothing has changed. Check the clock of your phone, and run the command again");
+}
+
 /// Sends `body`, which is an unfinished JSON object, with the secret of a new second factor.
-/// Returns what the user's authenticator app needs.
+/// Returns what the user's authenticator app needs, unless it `confirms` a first code before.
 result<bj::object> send_new_factor(session& s, const std::string& path, crypto::wiped_text body,
-                                   const std::string& user) {
+                                   const std::string& user, bool confirms = false) {
   const auto factor = coordinator::new_second_factor();
   const auto secret = as_text(factor.secret->reveal_secret());
-  body.append(R"("secret":")").append(secret).append(R"("})");
+  body.append(R"("secret":")").append(secret).append(R"(")");
+  if (confirms) {
+    CUSTOS_TRY(const auto code, ask_for_first_code(factor));
+    body.append(R"(,"code":")").append(code).append(R"(")");
+  }
+  body.append("}");
   CUSTOS_CHECK(s.ask_with("PUT", path, std::move(body)));
+  if (confirms)
+    return bj::object{{"user", user}};
   s.say("Enter this secret in an authenticator app now, because it is not shown again.");
   return bj::object{
       {"user", user},
@@ -63,7 +92,8 @@ result<bj::object> set_own_password(session& s, const own_password_arguments& a)
   bj::object out{{"user", name}};
   if (a.with_factor || needs_factor) {
     body.append(",");
-    CUSTOS_TRY(out, send_new_factor(s, path, std::move(body), name));
+    CUSTOS_TRY(out,
+               send_new_factor(s, path, std::move(body), name, a.file.empty() && can_prompt(s)));
   } else {
     body.append("}");
     CUSTOS_CHECK(s.ask_with("PUT", path, std::move(body)));

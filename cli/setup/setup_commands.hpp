@@ -22,8 +22,10 @@ void add_login_commands(command_set& commands);
 
 /// Does what `custos login --local` does, unless a login is stored already.
 result<void> ensure_local_login(session& s, const std::string& passphrase_file);
-/// Fails if the machine has a node, or data or credentials of a coordinator. `command` needs that.
-result<void> check_machine_is_new(const std::string& command);
+/// Fails if the machine has a node. The advice does not stop a server that is in use.
+result<void> check_has_no_node();
+/// Fails likewise, and also if the machine has data or credentials of a coordinator.
+result<void> check_machine_is_new();
 /// Returns the tokens for a second and a third server, from the node at this URL.
 result<boost::json::object> invite_servers(session& s, const std::string& node);
 /// Prints the tokens in `site` as commands, or the whole of it as JSON.

@@ -65,6 +65,10 @@ result<opened_file> read_file(byte_view file) {
   const auto end = start.find('\n');
   if (end == std::string_view::npos)
     return make_error(errc::malformed, "expected a backup: a line of JSON and what is sealed");
+  if (start.starts_with(R"({"about":)") && start.substr(0, end).ends_with('\r'))
+    return make_error(errc::corrupted,
+                      "its line ends were converted to CRLF, which has damaged it. "
+                      "Copy the original again, as a binary file");
   opened_file out;
   CUSTOS_TRY(out.head, parse_header(start.substr(0, end)));
   CUSTOS_CHECK(check_signature(out.head));

@@ -240,9 +240,8 @@ result<bj::object> host_process::identity() {
   CUSTOS_TRY(const auto applied, host::load_applied(*store));
   const auto enrolled = host::load_enrolment(*store);
   if (applied.services.attestation.empty() || applied.services.kms.empty() || !enrolled)
-    return make_error(errc::unavailable,
-                      "this host has no key service, or no certificate for its attestation key: "
-                      "`custos-host status` shows why");
+    return make_error(errc::unavailable, "this host has not joined a site, or is not approved yet. "
+                                         "`custos-host status` shows the next step");
   CUSTOS_TRY(const auto ak,
              files::read_octet_file(options.data_dir + "/ak.tpm", ak_file_bytes_max));
   return bj::object{{"host", options.name},

@@ -1,4 +1,5 @@
 #include "runtime/program/option_values.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -66,6 +67,9 @@ void accept_typed_values(CLI::App& app) {
       option->transform(plain_decimal);
     else if (type.starts_with("FILE") || type.starts_with("FOLDER"))
       option->transform(with_home_folder);
+    else if (option->get_name() == "host") // It may come from a list with CRLF.
+      option->transform(
+          [](const std::string& name) { return std::string(text::trimmed(name, " \t\r")); });
   }
   for (auto* const command : app.get_subcommands([](CLI::App*) { return true; }))
     accept_typed_values(*command);

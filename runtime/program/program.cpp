@@ -3,6 +3,7 @@
 #include "adapters/crypto/providers.hpp"
 #include "adapters/process/output.hpp"
 #include "adapters/rocksdb/data_format.hpp"
+#include "adapters/text/invisible.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/secrets/secret_bytes.hpp"
 #include "messages/version.hpp"
@@ -11,6 +12,7 @@
 #include "runtime/program/option_values.hpp"
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/program/tls_groups_option.hpp"
+#include "runtime/program/typed_arguments.hpp"
 #include "runtime/usage/completion.hpp"
 #include "runtime/usage/completion_scripts.hpp"
 #include "runtime/usage/durations.hpp"
@@ -218,7 +220,8 @@ std::optional<int> program::parse(int argc, const char* const* argv) {
   usage::add_examples(app_);
   usage::add_units(app_);
 
-  const auto arguments = with_environment({argv + std::min(argc, 1), argv + argc});
+  const auto arguments = with_environment(
+      with_clean_host_lists(with_help_as_option({argv + std::min(argc, 1), argv + argc})));
   try {
     app_.parse(std::vector(arguments.rbegin(), arguments.rend())); // as CLI11 takes them
   } catch (const CLI::Success& e) {                                // help or version
@@ -228,8 +231,8 @@ std::optional<int> program::parse(int argc, const char* const* argv) {
     app_.exit(CLI::ConfigError(file + ": " + e.what()));
     return exit_usage;
   } catch (const CLI::ParseError& e) {
-    std::cerr << usage::mistake_of(
-        app_, CLI::ParseError(complaint(e.what(), arguments), e.get_exit_code()));
+    std::cerr << text::with_invisible_shown(usage::mistake_of(
+        app_, CLI::ParseError(complaint(e.what(), arguments), e.get_exit_code())));
     return exit_usage;
   }
   const auto answer = own_answer();

@@ -15,12 +15,14 @@ namespace {
 constexpr std::size_t typed_token_bytes_max = 8192;
 /// Every token is longer than this, and few file names are.
 constexpr std::size_t token_chars_min = 90;
+/// The token is in the fragment, which a browser sends to no server and no proxy.
+constexpr std::string_view invitation_page = "/#/invitation?token=";
 
 struct token_form {
   std::string_view prefix, taken_by, created_by;
 };
 constexpr std::array token_forms{
-    token_form{"custos_server_", "`custos join`", "`custos cluster token`"},
+    token_form{"custos_server_", "`custos join`", "`custos server token`"},
     token_form{"custos_host_", "`custos-host join`", "`custos host join-token`"},
     token_form{"custos_login_", "`custos login`", "`custos admin token`"}};
 
@@ -48,6 +50,8 @@ result<std::string> read_token_lines(token_use use) {
   for (std::size_t count = 0; count < typed_token_bytes_max && std::cin.get(c); ++count) {
     if (is_token_character(c))
       typed += c;
+    if (c == '=' && typed.ends_with("invitationtoken")) // This was the start of a link.
+      typed.clear();
     if (c != '\n' || typed.empty())
       continue;
     auto token = clean_token(typed, use);
@@ -66,7 +70,14 @@ std::string with_token_prefix(token_use use, std::string_view token) {
   return std::string(form_of(use).prefix).append(token);
 }
 
+std::string invitation_link(std::string_view console_url, std::string_view token) {
+  return std::string(console_url).append(invitation_page) +
+         with_token_prefix(token_use::login, token);
+}
+
 result<std::string> clean_token(std::string_view typed, token_use use) {
+  if (const auto page = typed.find(invitation_page); page != std::string_view::npos)
+    typed.remove_prefix(page + invitation_page.size());
   auto token = token_characters(typed);
   const auto& wanted = form_of(use);
   const auto advice = "get one from " + std::string(wanted.created_by);

@@ -14,6 +14,8 @@ enum class token_use : std::uint8_t { server, host, login };
 
 /// Returns the token with the prefix for its use, such as "custos_host_".
 std::string with_token_prefix(token_use use, std::string_view token);
+/// Returns the link with which a login token is accepted in a browser. `custos login` takes it too.
+std::string invitation_link(std::string_view console_url, std::string_view token);
 
 /// Returns the token in `typed` as it was issued. Fails if it is incomplete, or has the prefix for
 /// another use. No error contains the token.

@@ -495,6 +495,20 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
 # custos admin remove
   custos admin remove ann
   custos admin remove ann --key-id 3f9c01d27ab4
+# custos server list
+  custos server list
+# custos server token
+  custos server token
+# custos sign-in
+  custos sign-in show
+# custos sign-in set
+  custos sign-in set https://id.example.org --client-id custos --client-secret-file secret --group ops=operator
+# custos sign-in show
+  custos sign-in show
+# custos sign-in log-out
+  custos sign-in log-out
+# custos sign-in remove
+  custos sign-in remove
 # custos admin close-list
   custos admin close-list
 # custos admin policy

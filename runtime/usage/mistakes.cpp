@@ -85,6 +85,8 @@ std::string unexpected(const std::string& word, const CLI::App& command) {
   std::erase(beside, word); // It exists, but not in this place.
   if (const auto meant = did_you_mean(word, commands.empty() ? beside : commands); !meant.empty())
     return "there is no command " + word + meant;
+  if (parent == nullptr && !commands.empty()) // There are too many to list.
+    return "there is no command " + word;
   return commands.empty()
              ? "`" + path_of(command) + "` does not take the argument " + word
              : "there is no command " + word + ": expected " + boost::join(commands, ", ");

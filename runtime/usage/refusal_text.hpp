@@ -31,4 +31,23 @@ inline std::string plain_refusal(std::string_view text) {
   return out;
 }
 
+/// Returns the text without the digest of a change, which only programs compare.
+inline std::string without_change_digest(std::string text) {
+  if (const auto start = text.rfind(" [digest "); start != std::string::npos)
+    if (const auto end = text.find(']', start); end != std::string::npos)
+      text.erase(start, end + 1 - start);
+  return text;
+}
+
+/// Returns a refusal for the boot screen, which has room only for its cause.
+inline std::string refusal_at_boot(std::string_view text) {
+  auto out = plain_refusal(text);
+  if (constexpr std::string_view lead = "the host is not attested: "; out.starts_with(lead))
+    out.erase(0, lead.size());
+  if (const auto unchanged = out.rfind("; ");
+      unchanged != std::string::npos && out.ends_with(" equal."))
+    out.erase(unchanged);
+  return out;
+}
+
 } // namespace custos::runtime::usage

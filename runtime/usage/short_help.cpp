@@ -16,8 +16,9 @@ Usage: custos COMMAND [OPTIONS]
 
 Servers:
   init             Set up a site on its first server
-  cluster token    Create a token for another server
+  server token     Create a token for another server
   join             Add this server to a site
+  server list      List the servers
   server remove    Remove a server that is lost or retired
 
 People:

@@ -29,7 +29,7 @@ constexpr std::array help_groups{
     help_group{"custos", "Keys", "key provider"},
     help_group{"custos", "Servers", "server cluster coordinator services inventory token"},
     help_group{"custos", "When something is lost", "undo backup restore recover"},
-    help_group{"custos", "Access", "admin password user role principal"},
+    help_group{"custos", "Access", "admin password sign-in user role principal"},
     help_group{"custos", "Configuration as a file", "apply export vcenter"},
     help_group{"custos", "Diagnosis", "eventlog evidence ek kmip"},
     help_group{"custos-host", "This host", "inspect join status attest announce token software"},

@@ -98,7 +98,7 @@ public:
 
   result<accepted_boot> judged() {
     if (!image_.updates)
-      return needs_approval("base image " + image_.name + " has no update rule");
+      return needs_approval("the image " + image_.name + " accepts no updates by itself");
     if (image_.bank != crypto::to_string(bank))
       return needs_approval("base image " + image_.name + " judges the bank " + image_.bank +
                             ", and boots are announced in sha256");

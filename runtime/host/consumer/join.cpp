@@ -19,7 +19,7 @@ namespace {
 error explain_join_failure(error why) {
   why.message = without_subject(why.message, "/secret");
   if (why.check == checks::certificate_pin)
-    why.message += ". If this token is from `custos cluster token`, it is for nodes: a host needs "
+    why.message += ". If this token is from `custos server token`, it is for servers: a host needs "
                    "one from `custos host join-token`";
   return why;
 }

@@ -59,7 +59,10 @@ result<void> check_output(const key_output& o) {
     if (credential)
       return bad_output("expected FOLDER/NAME for a credential");
     if (::isatty(STDOUT_FILENO) == 1 && !o.force)
-      return bad_output("standard output is a terminal: expected a file, a pipe, or --force");
+      return make_error(
+          errc::invalid_argument,
+          "a key is not shown on a terminal. Pipe it to a program, as in `custos-host "
+          "get-key data | sha256sum`, or add --out FILE. To see it anyway, add --force");
     return {};
   }
   if (credential && !host::is_credential_name(fs::path(o.out).filename().string()))

@@ -52,7 +52,8 @@ std::string unattested_lines(const protocol::host_report& r, std::int64_t now) {
   if (r.check == checks::base_image)
     out += sentence_line("If this boot is expected, an administrator runs " + approve + "`");
   else if (r.check == checks::ek_not_trusted || r.check == checks::host_not_admitted)
-    out += sentence_line("If this machine is expected, an administrator runs " + approve + "`");
+    out += sentence_line("If this machine is expected, an administrator runs " + approve + "`") +
+           sentence_line("For the first host of a hardware model, they add `--as-image NAME`");
   else if (!r.check.empty())
     out += sentence_line("The manual explains the check " + r.check + " under Troubleshooting");
   if (r.next_attempt > now)

@@ -13,6 +13,7 @@
 #include "messages/config_commands.hpp"
 #include "messages/protocol/era/era_client.hpp"
 #include "runtime/server/server_threads.hpp"
+#include "runtime/usage/refusal_text.hpp"
 
 #include <atomic>
 #include <caf/scoped_actor.hpp>
@@ -211,7 +212,7 @@ boot_environment boot_environment_of(const runtime::host_options& options) {
             own.data_dir = data_dir;
             return start_agent(std::move(own), settings, volumes);
           },
-          runtime::shut_out_file_of(options)};
+          runtime::shut_out_file_of(options), runtime::usage::refusal_at_boot};
 }
 
 } // namespace custos::root

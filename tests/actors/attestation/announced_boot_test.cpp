@@ -113,7 +113,7 @@ TEST_F(announced_boot_test, without_a_rule_a_person_has_to_approve) {
   EXPECT_FALSE(granted->token.empty()) << "what runs is in order";
   ASSERT_TRUE(granted->next_boot);
   EXPECT_FALSE(granted->next_boot->accepted);
-  EXPECT_THAT(granted->next_boot->detail, HasSubstr("has no update rule"));
+  EXPECT_THAT(granted->next_boot->detail, HasSubstr("accepts no updates"));
   ASSERT_TRUE(cell->load()->boots.contains(host));
   const auto stored = cell->load()->boots.find(host)->second;
   EXPECT_TRUE(stored.waiting && stored.boots.empty());

@@ -93,7 +93,7 @@ class Approvals(unittest.TestCase):
         self.assertEqual(len({change.partition("; ")[0] for change in changes.values()}), 1, changes)
         done = s.custos("host", "approve", "a", "--like", "--yes", check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("c is left out", done.stderr)
+        self.assertRegex(done.stderr, "c is left out.*another model.*custos image explain c")
         # The node compares the digest too, so the console and scripts are covered.
         status, answer = s.post_json("n1", "/attestation/v1/hosts/c/approve", {"change": changes["a"]})
         self.assertEqual(status, 412, answer)

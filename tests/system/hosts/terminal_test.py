@@ -88,13 +88,13 @@ class Terminal(unittest.TestCase):
         text = self.custos("--help-all")
         self.assertRegex(text, r"(?s)\nGet started:\n  init .*\nKeys:\n.*\nOptions:\n")
         self.assertRegex(text, r"\nOther commands:\n  completion .*\n( {6}.*\n)*\nOptions:")
-        self.assertRegex(text, r"\nCommands in groups:\n(.*\n)*  server +remove, set-aside\n")
+        self.assertRegex(text, r"\nCommands in groups:\n(.*\n)*  server +list, token, remove, set-aside\n")
         self.assertRegex(self.shown([BINARIES / "custos-host", "--help-all"]),
                          r"\nOther commands:\n  completion .*\n( {6}.*\n)*\nOptions:")
         self.assertNotIn("UINT", self.custos("host join-token --help"))
 
     def test_3_the_short_help_has_few_commands_and_all_exist(self):
-        for program, count in ("custos", 25), ("custos-host", 10):
+        for program, count in ("custos", 26), ("custos-host", 10):
             text = self.shown([BINARIES / program, "--help"])
             commands = re.findall(r"^  (\w[\w -]*?)  ", text, re.MULTILINE)
             self.assertEqual(len(commands), count)

@@ -3,15 +3,18 @@ firmware and restarts are imitated. Its TPM is swtpm, and its LUKS2 volumes are 
 
 import os
 import pty
+import re
 import select
 import subprocess
 import termios
+import time
 
 from fleet.servers import Server
 from machines import BLOCK_SECONDS_MAX, PATH, TREE
 from manual.new_machines import MAKE_TPM, POWER_OFF, TPM_FOLDER
 from release.released_site import EVENT_LOG
 from root.boot_folder import cpio
+from small_site import code_of
 from stack import Failed, wait_for
 
 PASSPHRASE = "typed by a person"
@@ -37,8 +40,8 @@ custos-host unlock-root --settings-dir initramfs
 cryptsetup open --test-passphrase --key-file /run/custos-root/keys/* /dev/vda2"""
 
 
-def type_at_terminal(machine, line, secret):
-    """Returns the exit code and the screen. It answers questions with yes, and hidden ones with `secret`."""
+def type_at_terminal(machine, line, secret, answer="yes"):
+    """Returns the exit code and the screen. Questions get `answer`, and hidden ones get `secret`."""
     near, far = pty.openpty()
     screen, answered = bytearray(), 0
 
@@ -50,7 +53,11 @@ def type_at_terminal(machine, line, secret):
         is_hidden = not termios.tcgetattr(far)[3] & termios.ECHO
         if screen[answered:].endswith(b": " if is_hidden else b"Type yes to continue:\r\n"):
             answered = len(screen)
-            os.write(near, f"{secret if is_hidden else 'yes'}\n".encode())
+            os.write(near, f"{secret if is_hidden else answer}\n".encode())
+        elif screen[answered:].endswith(b"that the app shows:\r\n"):
+            answered = len(screen)
+            key = re.findall(r"\b[A-Z2-7]{32}\b", screen.decode())[-1]
+            os.write(near, f"{code_of(key, int(time.time()) // 30)}\n".encode())
         return has_ended
 
     with subprocess.Popen(

@@ -5,20 +5,20 @@ ctest; --binaries is the folder of the programs."""
 
 import re
 import unittest
-from unittest import mock
 
 from aging_site import DENIED, main
-from bound_site import HOURLY_TIMERS, BoundSiteTest
-from guide_machines import PASSPHRASE, Host, type_at_terminal
-from manual_blocks import DOCS, blocks_of
-from release.released_site import LAPTOP, SERVERS, SERVICES, Site
+from bound_site import HOURLY_TIMERS
+from guide_machines import type_at_terminal
+from guide_reader import MODELS, PAGE, PLACES, GuideReader
+from manual_blocks import DOCS
+from release.released_site import LAPTOP, SERVERS
 
-PAGE = "start/first-steps.md"
 TEXT = (DOCS / PAGE).read_text(encoding="utf-8")
 COMMANDS_MAX, CONCEPTS_MAX, WORDS_MAX = 25, 15, 2500
-MODELS = {"web-1": "dell", "web-2": "dell", "db-1": "hpe"}
-PLACES = {"the administrator's machine": [LAPTOP], "Ann's machine": ["ann"], "each host": list(MODELS),
-          "the other hosts": list(MODELS)[1:]}
+# The terms that a reviewer found in the output of a year, and that the guide does not teach.
+UNTAUGHT = ("node", "coordinator", "cluster", "provider", "enrolment", "update rule", "image version",
+            "endorsement key", "ciphertext", "rewrap", "register", "privilege", "PCR", "tokens nor keys")
+UNTAUGHT_MAX = 3
 KEY_SUM = "custos-host get-key data | sha256sum"
 OPEN_VOLUME = "cryptsetup open --test-passphrase --token-only /dev/vdb"
 
@@ -36,60 +36,7 @@ class Page(unittest.TestCase):
                             r"(?i)trusted\scluster|principal|service|standby|coordinator|node|certificate")
 
 
-class Year(BoundSiteTest):
-    def setUp(self):
-        self.enterContext(mock.patch.dict(SERVICES, {"ann": (), **dict.fromkeys(MODELS, ("host",))}))
-        site = Site(self._folder(), self.binaries)
-        site.names.update({"ann": 42, "web-2": 52, "db-1": 53})
-        self.site = self.enterContext(site)
-        for name in (*SERVERS, LAPTOP, "ann"):
-            site.add(name)
-        self.hosts = {name: Host(site.add(name), model, serial)
-                      for serial, (name, model) in enumerate(MODELS.items(), 1)}
-        self.followed, self.tokens, self.sums = [], {}, {}
-        self.screen = self.recovery_secret = ""
-
-    def fill_in(self, line):
-        def token(found):
-            printed = self.tokens[found[1].lower()]
-            return printed[0] if found[1] == "HOST" else printed.pop(0)
-        line = re.sub("NUMBER", lambda _: re.search(r"(?m)^ *(\d+) .* ann .*web-1", self.screen)[1], line)
-        return re.sub("([A-Z]+)-TOKEN", token, line)
-
-    def type_line(self, name, line):
-        if line.startswith("apt install --yes custos"):
-            return ""
-        if kernel := {"update-initramfs -u -k all": "6.1.0-1", "apt upgrade --yes": "6.1.0-2"}.get(line):
-            return self.hosts[name].build_initramfs(kernel)
-        line, reboots, _ = line.partition(" && reboot")
-        code, screen = type_at_terminal(self.site.machines[name], self.fill_in(line),
-                                        self.recovery_secret if "restore" in line else PASSPHRASE)
-        if code != int(line.startswith("custos-host join")):
-            self.fail(f"{name}# {line}\n{screen}exit code {code}{self.site.logs()}")
-        for kind in ("server", "login", "host"):
-            self.tokens[kind] = re.findall(rf"custos_{kind}_[\w-]+", screen) or self.tokens.get(kind)
-        if reboots:
-            self.hosts[name].reboot()
-        return screen
-
-    def follow(self, heading, blocks=slice(None)):
-        """Types these blocks of a section, and returns all that they printed."""
-        shown = ""
-        for place, commands in blocks_of(heading, PAGE)[blocks]:
-            self.followed.append(f"sh\n# on {place}\n{commands}")
-            for name in PLACES.get(place, place.split(" and ")):
-                for line in commands.splitlines():
-                    self.screen = self.type_line(name, line)
-                    print(f"{name}# {line}\n{self.screen}", flush=True)
-                    shown += self.screen
-        self.assertNotRegex(shown, "(?i)endorsement.key|member of|node.key|trusted|principal|standby")
-        return shown
-
-    def wait_three_servers(self):
-        self.site.wait_answer("coordinator list",
-                              lambda answer: [one["votes"] for one in answer["coordinators"]] == [True] * 3)
-        self.wait_result(LAPTOP, "custos status", lambda done: "3 of 3" in done.stdout)
-
+class Year(GuideReader):
     def check_keys(self, *names):
         for name in names:
             self.assertEqual(self.wait_success(name, KEY_SUM), self.sums[name])
@@ -108,6 +55,8 @@ class Year(BoundSiteTest):
         done = self.hosts[name].run_initramfs()
         print(f"{name} boots\n{done.stderr}")
         self.assertEqual(done.returncode, DENIED, done.stderr)
+        self.assertRegex(done.stderr, r"\A.*no key for the disk: .{10,200}\n.*recovery key.*\n\Z")
+        self.transcript += done.stderr
 
     def set_up_site(self):
         self.recovery_secret = re.search(r"the backups:\n\n +(.+)", self.follow("1. Create the site"))[1]
@@ -226,6 +175,9 @@ class Year(BoundSiteTest):
         self.use_named_site()
         self.rotate_and_report()
         self.lose_servers()
+        used = [term for term in UNTAUGHT if re.search(rf"(?i)\b{term}s?\b", self.transcript)]
+        print("untaught:", used)
+        self.assertLessEqual(len(used), UNTAUGHT_MAX, used)
         self.assertEqual(self.followed, TEXT.split("```")[1::2])
         self.assertNotRegex(TEXT, r"\n\n {4}", "an indented block would not be run")
         self.assertRegex(self.type_line(LAPTOP, "custos host approve web-1 --withdraw"),

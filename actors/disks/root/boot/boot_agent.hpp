@@ -46,6 +46,8 @@ struct boot_environment {
   /// Through this file, the system's agent learns that the host is shut out, and ends its kept
   /// keys.
   std::string shut_out_file;
+  /// Returns the message of a refusal without the details for which the boot screen has no room.
+  std::function<std::string(std::string_view)> shorten_refusal;
 };
 
 } // namespace custos::root

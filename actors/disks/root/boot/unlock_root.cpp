@@ -7,6 +7,7 @@
 #include "actors/host/tpm/phase_marks.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/process/exit_codes.hpp"
+#include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/tpm/host_tpm.hpp"
 #include "messages/boot_ids.hpp"
@@ -318,6 +319,27 @@ result<void> unlock_all(const boot_environment& host, const boot_settings& setti
   return {};
 }
 
+/// Returns the first line of the boot screen. `custos host verdict` has a refused boot in full.
+std::string reason_at_prompt(const boot_environment& host, const error& why) {
+  constexpr std::size_t change_bytes_max = 200;
+  if (why.reason == cause::rolled_back)
+    return "the host has returned to a snapshot, or is a copy";
+  const auto reason = host.shorten_refusal(why.message);
+  return is_check_of_boot(why.check) ? text::printable(reason, change_bytes_max) : reason;
+}
+
+/// Returns the second line of the boot screen. `restarts` is set if the machine keeps asking.
+std::string advice_at_prompt(const error& why, const std::string& name, bool restarts) {
+  const auto approve = "`custos host approve " + text::shell_operand(name) + "`";
+  if (is_check_of_boot(why.check) || why.reason == cause::rolled_back)
+    return "if you expected this, run " + approve +
+           (restarts ? ", and it restarts by itself" : ", and restart") +
+           ". Or type the recovery key";
+  if (why.check == checks::ek_not_trusted || why.check == checks::host_binding)
+    return "after a new mainboard, type the recovery key, and have an administrator run " + approve;
+  return "to go on, type the recovery key or a passphrase";
+}
+
 } // namespace
 
 result<int> unlock(const boot_environment& host, const folders& in) {
@@ -337,26 +359,21 @@ result<int> unlock(const boot_environment& host, const folders& in) {
   for (const auto& [uuid, known] : settings.volumes)
     fs::remove(lease_file(in, uuid), failed);
   const auto& why = done.failure();
-  say("no key for the disk: " + why.message);
+  say("no key for the disk: " + reason_at_prompt(host, why));
   if (about_check(why.check).concerns == concern::exclusion || why.reason == cause::quarantined ||
       why.reason == cause::denied) {
     const auto id = crypto::hex(crypto::random_bytes(16));
     if (const auto noted = files::write_file(host.shut_out_file, as_bytes(id), 0644); !noted)
       say(noted.failure().message);
   }
+  bool restarts = false;
   if (is_check_of_boot(why.check) || why.reason == cause::rolled_back) {
-    if (why.reason != cause::rolled_back) // That refusal names the command itself.
-      say("if this boot is as it should be, an administrator runs `custos host approve " +
-          text::shell_operand(settings.host) + "`");
     const auto noted = files::write_file(in.run + "/refused", {}, 0400);
-    say(noted ? "the machine keeps asking, and restarts by itself after the approval"
-              : noted.failure().message);
-  } else if (why.check == checks::ek_not_trusted || why.check == checks::host_binding) {
-    say("after a new mainboard or TPM, start the machine, and let an administrator run `custos "
-        "host approve " +
-        text::shell_operand(settings.host) + "`");
+    restarts = noted.ok();
+    if (!noted)
+      say(noted.failure().message);
   }
-  say("to go on, type the recovery key or a passphrase");
+  say(advice_at_prompt(why, settings.host, restarts));
   return host::is_refusal(why) ? runtime::exit_denied : runtime::exit_code_of(why);
 }
 

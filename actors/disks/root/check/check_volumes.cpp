@@ -116,7 +116,7 @@ public:
   /// Tests the key if the provider gives it to the running system.
   [[nodiscard]] boot_finding key(const std::string& host) const {
     boot_finding untested{"key", check_result::ok,
-                          name_ + " has its key slot, and a node accepts its ciphertext"};
+                          name_ + " has its key slot, and a server would release its key"};
     if (auto problem = check_key_rules(request_, v_, host))
       return *std::move(problem);
     if (v_.token.is_untested)
@@ -279,7 +279,7 @@ void check_bound_volumes(const check_request& request, const boot_settings& sett
     out.push_back(
         silent_node(*silence, keys_are_kept, !request.thorough && silence->code == errc::timeout));
   else if (answered)
-    out.push_back({"node", check_result::ok, "a node answers"});
+    out.push_back({"node", check_result::ok, "a server answers"});
   else if (!identity)
     out.push_back({"node", check_result::unknown,
                    "no node can be asked: " + identity.failure().message,

@@ -161,6 +161,24 @@ TEST_F(backup_cli, restores_a_cluster_with_its_administrators) {
   EXPECT_EQ(call(arguments), runtime::exit_cannot_create);
 }
 
+TEST_F(backup_cli, restores_a_cluster_whose_first_administrator_was_removed) {
+  const auto restore_with = [this](const std::string& name, role may) {
+    backup::test::put(old.state, object_kind::principal, name, principal{name, may});
+    custos::test::write_file(at("b"), old.file({reader}));
+    auto arguments = restoring(at("b"), at("data-" + name));
+    arguments.insert(arguments.end(), {"--node-name", "m1", "--addresses", "m1.example.org",
+                                       "--admin-dir", at("login-" + name)});
+    return call(arguments);
+  };
+  old.state = {};
+  EXPECT_EQ(restore_with("coordinator", role::administrator), runtime::exit_usage);
+  ASSERT_EQ(restore_with("ann", role::administrator), runtime::exit_ok) << complained;
+  EXPECT_TRUE(fs::exists(at("login-ann/ann.key")));
+  EXPECT_NE(complained.find("is for ann"), std::string::npos) << complained;
+  EXPECT_EQ(restore_with("bob", role::administrator), runtime::exit_usage);
+  EXPECT_NE(complained.find("one of these: ann, bob"), std::string::npos) << complained;
+}
+
 // ---- a coordinator ------------------------------------------------------------------------------
 
 namespace {

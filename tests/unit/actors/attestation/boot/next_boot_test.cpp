@@ -127,7 +127,7 @@ TEST_F(next_boot_test, what_runs_already_needs_no_signature) {
 
 TEST_F(next_boot_test, needs_an_update_rule_and_its_bank) {
   image.updates.reset();
-  EXPECT_THAT(refusal(), HasSubstr("rack has no update rule"));
+  EXPECT_THAT(refusal(), HasSubstr("rack accepts no updates"));
   image.updates = update_rule{{ca.cert.der()}, {}};
   image.bank = "sha384";
   EXPECT_THAT(refusal(), HasSubstr("judges the bank sha384"));
