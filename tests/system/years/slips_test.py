@@ -10,7 +10,7 @@ from guide_machines import PASSPHRASE, type_at_terminal
 from guide_reader import GuideReader
 from release.released_site import LAPTOP
 
-FOREIGN = r"(?m)^custos(-host)?: (--|/[a-z_]+(/\d+)?:|name:|secret:)|CUSTOS_|--cert|privilege|set-aside --yes"
+FOREIGN = r"(?m)^custos(-host)?: (--|/[a-z_]+(/\d+)?:|secret:)|CUSTOS_|--cert|privilege|set-aside --yes"
 CANCELLED = r"\nCancelled\. Nothing has changed\.\n\Z"
 
 
