@@ -103,13 +103,15 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
   return "";
 }
 
-void explain_failure(const error& e, session& s, const CLI::App& command) {
+namespace {
+
+/// Returns the error and the next step, as one or two lines.
+std::string failure_text(const error& e, session& s, const CLI::App& command) {
   const bool is_at_terminal = ::isatty(STDERR_FILENO) != 0 && s.options().output != "json";
-  const auto plain = is_at_terminal ? plain_complaint(e, s.options()) : "";
-  if (e.check == cancelled_check || !plain.empty()) {
-    std::cerr << (plain.empty() ? e.message : plain) << "\n";
-    return;
-  }
+  if (e.check == cancelled_check)
+    return e.message;
+  if (auto plain = is_at_terminal ? plain_complaint(e, s.options()) : ""; !plain.empty())
+    return plain;
   auto complaint = complaint_of(is_at_terminal ? readable_error(e) : e);
   auto next = next_step(e, s.options(), runtime::system_clock_source()());
   const auto& name = command.get_name();
@@ -127,7 +129,13 @@ void explain_failure(const error& e, session& s, const CLI::App& command) {
     else if (unknown && unknown->meant)
       next = "There is no " + unknown->typed + ": did you mean " + *unknown->meant + "?";
   }
-  std::cerr << complaint << "\n" << (next.empty() ? "" : next + "\n");
+  return next.empty() ? complaint : complaint + "\n" + next;
+}
+
+} // namespace
+
+void explain_failure(const error& e, session& s, const CLI::App& command) {
+  std::cerr << failure_text(e, s, command) << "\n";
 }
 
 } // namespace custos::cli

@@ -138,6 +138,7 @@ constexpr auto check_table = std::to_array<check_row>({
     {checks::kmip_authentication_not_successful, concern::key_server, lasting},
     {checks::kmip_permission_denied, concern::key_server, lasting},
 
+    {"cancelled", concern::other, lasting},
     {"data-format", concern::other, lasting},
     {"differs", concern::other, lasting},
     {"header-full", concern::other, lasting},

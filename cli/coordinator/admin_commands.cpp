@@ -184,6 +184,11 @@ result<bj::value> list_admins(session& s, const bool& only_keys) {
 }
 
 result<bj::value> remove_admin(session& s, const admin_arguments& a) {
+  if (a.name.find('/') != std::string::npos)
+    return make_error(
+        errc::invalid_argument,
+        "no login can have the name " + a.name +
+            ". Remove people of the sign-in provider there, and run `custos sign-in log-out`");
   const auto path = std::string(administrators_path) + "/" + segment(a.name) +
                     (a.key.empty() ? "" : "/keys/" + segment(a.key)) + (a.yes ? "?force=true" : "");
   if (s.options().as_task && a.key.empty())

@@ -23,7 +23,10 @@ result<chosen_backup> open_both(const std::string& cluster, const std::string& c
   chosen_backup out{cluster, opened.head.about,
                     std::get<backup::cluster_content>(std::move(opened.content))};
   if (!coordinator.empty()) {
-    CUSTOS_TRY(out.coordinator, open_coordinator_backup(coordinator, with));
+    auto other = open_coordinator_backup(coordinator, with);
+    if (!other) // Callers report a failure under the name of the cluster's file.
+      other.failure().message.insert(0, "its coordinator's file does not open: ");
+    CUSTOS_TRY(out.coordinator, std::move(other));
   }
   return out;
 }

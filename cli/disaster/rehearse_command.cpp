@@ -107,22 +107,20 @@ std::string describe_rehearsal(const rehearsal& done) {
 }
 
 /// Lets the console show the outcome. It only warns if the site cannot record it.
-void report_rehearsal(session& s, const rehearsal& done, const std::string& ca_pem) {
+void report_rehearsal(const session& s, const protocol::backup_rehearsal& outcome,
+                      const std::string& ca_pem) {
   if (s.options().coordinator.empty())
     return s.say("The console will not show this rehearsal, because you are not logged in here.");
-  auto body = protocol::encode(
-      protocol::backup_rehearsal{.backup_created = unix_time_of(done.created).value_or(0),
-                                 .opened = done.opened,
-                                 .failed = std::ssize(done.failed),
-                                 .not_tried = done.on_key_servers + done.without_ciphertext,
-                                 .is_remote = protocol::is_store_url(done.backup),
-                                 .has_passed = s.exit_code() == 0});
+  auto body = protocol::encode(outcome);
   body["ca"] = ca_pem;
-  if (const auto sent = s.ask("POST", std::string("/api/custos/v1/backup/rehearsals"), body); !sent)
+  session reporting(s.options()); // The exit code of a failure depends on the last call of `s`.
+  if (const auto sent =
+          reporting.ask("POST", std::string("/api/custos/v1/backup/rehearsals"), body);
+      !sent)
     warn("the console will not show this rehearsal: " + sent.failure().message);
 }
 
-result<boost::json::value> rehearse_restore(session& s, const rehearsal_arguments& a) {
+result<boost::json::value> try_backup(session& s, const rehearsal_arguments& a) {
   CUSTOS_TRY(const auto place, a.backup.given.empty() ? place_of_site(s) : a.backup);
   auto with = a.with;
   CUSTOS_CHECK(with.take_passphrase());
@@ -141,8 +139,24 @@ result<boost::json::value> rehearse_restore(session& s, const rehearsal_argument
   // A real restore would lose the changes in a newer backup that it has to pass over, and it may
   // take the wrong one of two rivals.
   s.set_exit_code(done.failed.empty() && !chosen.has_newer && !chosen.has_rivals ? 0 : 1);
-  report_rehearsal(s, done, keys.ca_certificate.pem());
+  report_rehearsal(s,
+                   {.backup_created = unix_time_of(done.created).value_or(0),
+                    .opened = done.opened,
+                    .failed = std::ssize(done.failed),
+                    .not_tried = done.on_key_servers + done.without_ciphertext,
+                    .is_remote = protocol::is_store_url(done.backup),
+                    .has_passed = s.exit_code() == 0},
+                   keys.ca_certificate.pem());
   return is_for_people(s) ? boost::json::value(describe_rehearsal(done)) : protocol::encode(done);
+}
+
+result<boost::json::value> rehearse_restore(session& s, const rehearsal_arguments& a) {
+  auto tried = try_backup(s, a);
+  if (!tried)
+    report_rehearsal(
+        s, {.problem = text::printable(tried.failure().message, protocol::night_problem_bytes_max)},
+        "");
+  return tried;
 }
 
 } // namespace

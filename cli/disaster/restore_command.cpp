@@ -200,7 +200,7 @@ result<void> restore_site(session& s, const site_restore_arguments& a) {
     CUSTOS_CHECK(stop_earlier_servers(plan));
   CUSTOS_CHECK(restore_local_coordinator(a.server, plan));
   record_backup_time(plan.about.created);
-  s.say("Starting the node and the coordinator...");
+  s.say("Starting the server and its console...");
   CUSTOS_CHECK(enable_node());
   CUSTOS_CHECK(give_to_user(coordinator_data_folder, "custos-coordinator"));
   CUSTOS_CHECK(enable_coordinator(a.server));

@@ -6,6 +6,7 @@
 #include "adapters/process/password_input.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/readable.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "messages/clock.hpp"
 
@@ -25,18 +26,18 @@ std::string path_of_user(const std::string& name) {
 }
 
 /// Shows the secret, and returns a code that fits it. Fails after three wrong ones.
-result<std::string> ask_for_first_code(const coordinator::second_factor& factor) {
-  std::cerr << "Enter this secret in an authenticator app, as a time-based key:\n\n  "
-            << as_text(factor.secret->reveal_secret()) << "\n\n";
+result<std::string> ask_for_first_code(const session& s, const coordinator::second_factor& factor) {
+  s.say("Enter this secret in an authenticator app, as a time-based key:\n");
+  std::cout << "  " << as_text(factor.secret->reveal_secret()) << "\n\n" << std::flush;
   std::string code;
   for (int left = 3; left > 0; --left) {
-    std::cerr << "Type the six digits that the app shows:\n";
+    s.say("Type the six digits that the app shows:");
     if (!std::getline(std::cin, code))
       break;
     std::erase(code, ' ');
     if (auto trial = factor; coordinator::try_code(trial, code, runtime::system_clock_source()()))
       return code;
-    std::cerr << "That code does not fit the secret.\n";
+    s.say("That code does not fit the secret.");
   }
   return make_error(
       errc::invalid_argument,
@@ -51,7 +52,7 @@ result<bj::object> send_new_factor(session& s, const std::string& path, crypto::
   const auto secret = as_text(factor.secret->reveal_secret());
   body.append(R"("secret":")").append(secret).append(R"(")");
   if (confirms) {
-    CUSTOS_TRY(const auto code, ask_for_first_code(factor));
+    CUSTOS_TRY(const auto code, ask_for_first_code(s, factor));
     body.append(R"(,"code":")").append(code).append(R"(")");
   }
   body.append("}");
@@ -92,8 +93,8 @@ result<bj::object> set_own_password(session& s, const own_password_arguments& a)
   bj::object out{{"user", name}};
   if (a.with_factor || needs_factor) {
     body.append(",");
-    CUSTOS_TRY(out,
-               send_new_factor(s, path, std::move(body), name, a.file.empty() && can_prompt(s)));
+    CUSTOS_TRY(out, send_new_factor(s, path, std::move(body), name,
+                                    a.file.empty() && can_prompt(s) && is_for_people(s)));
   } else {
     body.append("}");
     CUSTOS_CHECK(s.ask_with("PUT", path, std::move(body)));

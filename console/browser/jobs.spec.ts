@@ -12,7 +12,7 @@ test("log in and out", async ({ page, site }) => {
   await page.getByLabel("User").fill("operator");
   await page.getByLabel("Password").fill("wröng €");
   await page.keyboard.press("Enter");
-  await expect(page.getByRole("alert")).toHaveText("The user, the password or the code is wrong.");
+  await expect(page.getByRole("alert")).toContainText("The user, the password or the code is wrong.");
   await expect(page.getByText("custos password")).toBeVisible();
   await inspect(page, "log-in");
   await logIn(page, site);

@@ -54,6 +54,8 @@ test("finish a native provider, its rotation and their backups", async ({ page, 
   await expect(nightly).toContainText(/make no backups.*no destination.*none is recorded/);
   await site.ask("custos", "backup", "rehearse", dirname(files.cluster), "--recipient-key", backupKey);
   await expect(nightly).toContainText(/succeeded just now, by admin. A local file.*opened 1 of 1 key/);
+  expect(await site.ask("rehearse_with_wrong_secret", files.cluster)).toBe(77);
+  await expect(nightly).toContainText(/Last rehearsalfailed just now, by admin: /);
   await inspect(page, "backup");
   for (const file of Object.values(files))
     expect(

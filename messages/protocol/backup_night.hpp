@@ -39,9 +39,11 @@ struct backup_rehearsal {
   std::int64_t opened = 0, failed = 0, not_tried = 0; ///< Numbers of keys.
   bool is_remote = false;                             ///< The backup was read from S3 or SFTP.
   bool has_passed = false;
+  std::string problem = {}; ///< Why it has ended before it could try a key.
   friend bool operator==(const backup_rehearsal&, const backup_rehearsal&) = default;
 };
 BOOST_DESCRIBE_STRUCT(backup_rehearsal, (),
-                      (at, by, backup_created, opened, failed, not_tried, is_remote, has_passed))
+                      (at, by, backup_created, opened, failed, not_tried, is_remote, has_passed,
+                       problem))
 
 } // namespace custos::protocol

@@ -54,6 +54,10 @@ class Site:
     def custos(self, *arguments):
         return self.stack.custos(*arguments)
 
+    def rehearse_with_wrong_secret(self, backup):
+        return self.stack.custos("backup", "rehearse", backup, "--passphrase-file",
+                                 self.stack.folder / "password", check=False).returncode
+
     def issue(self, provider, request):
         return self.stack.issue_client_certificate(provider, request).read_text()
 

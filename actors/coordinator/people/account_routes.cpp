@@ -77,7 +77,7 @@ result<void> check_has_no_login(const access_control& known, const std::string& 
   if (!found || !found->has_login || known.roles_of(*found).empty())
     return {};
   return field_error(errc::invalid_argument, "user",
-                     name + " also has a login for the command line. Run `custos admin remove " +
+                     name + " has the role of an invitation or a login. Run `custos admin remove " +
                          name + "`, and for another role then `custos admin token " + name +
                          " --role ROLE`");
 }

@@ -240,7 +240,11 @@ async<reply> remove_administrator(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const bool was_there, co_await end_access(in, c, nodes, name));
   if (!was_there && !c.runs_again())
     co_return no_such_object("name", "nobody named " + name +
-                                         " has access. `custos admin list` shows who has");
+                                         " has a login. `custos admin list` shows who has" +
+                                         (in.access.sign_in_issuer().empty()
+                                              ? ""
+                                              : ". Remove people of the sign-in provider there, "
+                                                "and run `custos sign-in log-out`"));
   auto warnings = co_await nodes_that_may_accept(in, name);
   const auto ended = co_await nodes->read_if_there("withdrawals", name);
   if (!ended || ended->empty())

@@ -102,7 +102,10 @@ async<reply> accept_invitation(const rooms& in, call& c) {
   if (const auto made = co_await create_account(in, c, token, secret, use, std::move(user));
       !made) {
     CUSTOS_CO_CHECK(in.joining->tokens->give_back(secret, use));
-    co_return made.failure();
+    auto why = made.failure();
+    if (why.code == errc::unavailable || why.code == errc::timeout)
+      why.message = "the servers cannot store this now, so try again in a minute: " + why.message;
+    co_return why;
   }
   CUSTOS_CO_TRY(const auto id,
                 in.access.sessions->open(token.administrator, in.now(), origin_of(c.request)));

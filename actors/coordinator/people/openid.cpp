@@ -217,7 +217,8 @@ bool needs_userinfo(const sign_in_setting& setting, const bj::object& claims) {
 
 result<void> add_userinfo(bj::object& claims, const bj::object& userinfo) {
   if (gateway::text_claim(userinfo, "sub") != gateway::text_claim(claims, "sub"))
-    return gateway::bad_claim("token-subject", "sub", "expected the same as in the UserInfo");
+    return make_error(errc::forbidden, "the provider's UserInfo is about another person than its "
+                                       "ID token. Ask its administrator to check that");
   for (const auto& one : userinfo)
     claims.emplace(one.key(), one.value());
   return {};

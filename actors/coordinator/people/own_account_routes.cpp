@@ -105,6 +105,12 @@ async<> store_credentials(const rooms& in, call& c, const std::string& proof,
   CUSTOS_CO_CHECK(record);
   if (!in.access.sessions->find(proof, in.now()))
     co_return make_error(errc::forbidden, "your account was changed meanwhile. Log in again");
+  // An invitation for a person without a key replaces these credentials, and a thief may have made
+  // one.
+  for (const auto& [id, token] : in.joining->tokens->list(in.now()))
+    if (token.administrator == user.name ||
+        (!token.administrator.empty() && token.creator == user.name))
+      CUSTOS_CO_CHECK(in.joining->tokens->revoke(id));
   if (given.factor)
     c.note_change("second_factor", nullptr, true);
   if (given.password)

@@ -132,21 +132,25 @@ async<> record_backup_night(const rooms& in, call& c) {
   });
 }
 
-/// Fails for a backup of another site, or from before a rekey.
-async<> record_rehearsal(const rooms& in, call& c) {
-  CUSTOS_CO_TRY(const auto given, json::parse_any(c.request.body, pem_bytes_max));
-  const auto pem = json::text_of(json::object_in(given), "ca");
+bool is_ca_of_site(const rooms& in, const std::string& pem) {
   const auto ca = crypto::certificate_from_pem(as_bytes(pem));
   crypto::verify_options as_client;
   as_client.use = crypto::purpose::tls_client;
   as_client.now = in.now();
-  if (!ca || !crypto::verify_chain(in.client_certificate, {}, {*ca}, as_client))
+  return ca && crypto::verify_chain(in.client_certificate, {}, {*ca}, as_client);
+}
+
+/// Fails for a backup of another site, or from before a rekey. One that does not open is recorded.
+async<> record_rehearsal(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto given, json::parse_any(c.request.body, pem_bytes_max));
+  auto done = protocol::decode<protocol::backup_rehearsal>(json::object_in(given));
+  if (done.problem.empty() && !is_ca_of_site(in, json::text_of(json::object_in(given), "ca")))
     co_return field_error(errc::invalid_argument, "/ca",
                           "the backup is of another site, or from before its last rekey");
-  auto done = protocol::decode<protocol::backup_rehearsal>(json::object_in(given));
+  done.problem = text::printable(done.problem, protocol::night_problem_bytes_max);
   done.at = in.now();
   done.by = c.principal;
-  done.has_passed = done.has_passed && done.failed == 0;
+  done.has_passed = done.has_passed && done.failed == 0 && done.problem.empty();
   c.describe(done.has_passed ? "passed" : "failed");
   co_return in.known->change_recovery([&done](auto& setting) { setting.last_rehearsal = done; });
 }

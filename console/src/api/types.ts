@@ -70,6 +70,7 @@ export interface DailyBackups {
     not_tried: number;
     is_remote: boolean;
     has_passed: boolean;
+    problem: string;
   };
 }
 

@@ -88,7 +88,7 @@ function Credentials({ hasFactor }: { hasFactor: boolean }): VNode {
       )}
     </>
   );
-  const ends = <p>Your other sessions end at once.</p>;
+  const ends = <p>Your other sessions end at once, and so do unused invitations from you or for you.</p>;
   return (
     <>
       <Action

@@ -56,11 +56,17 @@ function Rehearsal({ of }: { of: DailyBackups["last_rehearsal"] }): VNode {
         none is recorded. Run <code>custos backup rehearse</code>.
       </>
     );
+  if (of.problem)
+    return (
+      <>
+        <State is="failed" /> <Time at={of.at} />, by {of.by}: {of.problem}
+      </>
+    );
   return (
     <>
       <State is={of.has_passed ? "succeeded" : "failed"} /> <Time at={of.at} />, by {of.by}. A{" "}
       {of.is_remote ? "remote copy" : "local file"}, made <Time at={of.backup_created} />, opened {of.opened}{" "}
-      of {count(of.opened + of.failed + of.not_tried, "key")}.
+      of {count(of.opened + of.failed + of.not_tried, "key")} in it.
       {of.not_tried > 0 && ` Not tried: ${of.not_tried}.`}
       {!of.has_passed && of.failed === 0 && " A restore might not take the newest backup."}
     </>

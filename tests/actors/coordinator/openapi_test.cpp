@@ -107,8 +107,10 @@ TEST_F(openapi, is_open_to_everybody) {
   bj::value answered = bj::parse(body);
   std::size_t audit_actions = 0;
   for (auto& of_path : answered.as_object().at("paths").as_object())
-    for (auto& of_method : of_path.value().as_object())
+    for (auto& of_method : of_path.value().as_object()) {
       audit_actions += of_method.value().as_object().erase("x-custos-audit-action");
+      EXPECT_EQ(of_method.value().as_object().erase("x-custos-variants"), 1U) << of_path.key();
+    }
   EXPECT_GT(audit_actions, 0U);
   EXPECT_EQ(answered, bj::value(document));
 }

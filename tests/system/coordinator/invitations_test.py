@@ -90,9 +90,11 @@ class Invitations(SmallSite):
         change, new = f"POST {ACCOUNT}/credentials", {"password": "another long password"}
         for headers in ann, proof("ann", PASSWORD):
             self.assertEqual(self.call(self.coordinator, change, new, headers=headers)[0], 401)
+        planted = self.invite("ann")
         with_code = proof("ann", PASSWORD + code(steps_ahead=1))
         self.assertEqual(self.call(self.coordinator, change, new, headers=with_code)[0], 201)
         self.assertEqual((self.role_of(ann), self.role_of(bob)), (None, "administrator"))
+        self.assertEqual(self.try_token(planted)[0], 403)
 
     def test_a_password_cannot_give_itself_the_factor_that_opens_backups(self):
         (file := self.folder / "password").write_text(PASSWORD)
