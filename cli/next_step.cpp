@@ -120,7 +120,8 @@ std::string failure_text(const error& e, session& s, const CLI::App& command) {
   else if ((name == "join" || name == "init" || name == "login") &&
            (e.code == errc::unauthenticated || e.code == errc::forbidden))
     next.clear(); // These commands need no login, and their errors name the next step.
-  else if (next.empty() && s.uses_nodes() && e.code == errc::unavailable)
+  else if (next.empty() && e.code == errc::unavailable &&
+           (s.uses_nodes() || e.reason == cause::connection_refused))
     next = "Check that most servers are running, and that this machine can reach them.";
   if (e.code == errc::not_found && s.refused_by_server()) {
     const auto unknown = find_unknown_name(s, command);

@@ -297,6 +297,8 @@ error readable_error(error e) {
   e.message = runtime::usage::plain_refusal(e.message);
   if (e.field.empty()) // The coordinator puts the field into its message.
     e.message = without_pointer(e.message);
+  if (e.field == "/secret")
+    e.field = "token";
   // These errors are sentences, which need no name of an argument before them.
   if (e.code == errc::not_found || e.code == errc::already_exists || e.code == errc::forbidden ||
       e.code == errc::unauthenticated) {

@@ -133,7 +133,8 @@ status_line nodes_line(const authority_overview& cluster, bool is_for_people) {
   return out;
 }
 
-status_line hosts_line(const std::vector<trusted_overview>& clusters, bool is_cut_off) {
+status_line hosts_line(const protocol::overview& site, bool is_cut_off) {
+  const auto& clusters = site.trusted;
   constexpr std::array<std::pair<std::string_view, const char*>, 8> states{
       {{"attested", " attested"},
        {"attesting", " attesting"},
@@ -159,7 +160,8 @@ status_line hosts_line(const std::vector<trusted_overview>& clusters, bool is_cu
   if (others != 0)
     append(out.text, std::to_string(others) + " unknown");
   if (out.text.empty())
-    out.text = "none yet";
+    out.text = site.without_coordinator ? "unknown; none has attested to a server that answers"
+                                        : "none yet";
   else if (is_cut_off)
     out.text += ": NO HOST REACHES THE SITE";
   return out;
@@ -291,7 +293,7 @@ std::vector<status_line> status_lines(const protocol::overview& site, std::int64
     sheet.add_findings({"Server", "Disk space", "Clock"}, cluster.cluster);
   }
   if (!site.trusted.empty()) {
-    sheet.add_summary("Hosts", hosts_line(site.trusted, sheet.has("hosts-cut-off")));
+    sheet.add_summary("Hosts", hosts_line(site, sheet.has("hosts-cut-off")));
     sheet.add_findings({"Other hosts"});
     if (auto line = next_boot_line(site); !line.text.empty())
       sheet.add_summary("Next boot", std::move(line));

@@ -119,9 +119,15 @@ std::string note_on_key(const bj::object& key, const std::string& on_owner) {
   return text::joined(notes);
 }
 
+bool has_password(const bj::value& users, const std::string& name) {
+  return users.is_array() && std::ranges::any_of(users.get_array(), [&name](const bj::value& one) {
+           return text_in(one, "name") == name && json::is_true(json::object_in(one), "has_login");
+         });
+}
+
 /// Returns the rows for a terminal: each key of each person and coordinator, and the unused
 /// invitations. A caller who may not list tokens sees no invitations.
-bj::array people_and_invitations(session& s, const bj::array& all) {
+bj::array people_and_invitations(session& s, const bj::array& all, const bj::value& users) {
   bj::array out;
   const auto add = [&out](const bj::object& one, const char* name, const std::string& note,
                           const bj::object& key = {}) {
@@ -140,8 +146,10 @@ bj::array people_and_invitations(session& s, const bj::array& all) {
     const auto note = is_coordinator ? std::string() : note_on_access(one);
     for (const auto& key : keys)
       add(person, "name", note_on_key(json::object_in(key), note), json::object_in(key));
+    const auto* const keyless =
+        has_password(users, json::text_of(person, "name")) ? "has only a password" : "has no key";
     if (keys.empty() && !is_coordinator)
-      add(person, "name", json::is_true(person, "has_all_keys") ? "has no key" : note);
+      add(person, "name", json::is_true(person, "has_all_keys") ? keyless : note);
   }
   const auto tokens = or_empty_without_route(
       s.ask("GET", std::string("/api/custos/v1/join-tokens?patience-ms=1000")));
@@ -176,7 +184,7 @@ result<bj::value> list_admins(session& s, const bool& only_keys) {
       }))
     s.say("Further accounts have only a password. `custos user list` shows them.");
   if (is_for_people(s))
-    return bj::value(people_and_invitations(s, all.get_array()));
+    return bj::value(people_and_invitations(s, all.get_array(), users));
   bj::array rows;
   for (const auto& one : all.get_array())
     rows.push_back(admin_row_of(one));

@@ -238,6 +238,11 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
       // Even if the name was used again, the backup has the password of the person who was removed.
       out.removed_users.push_back(change.name());
       is_repeated = true;
+    } else if (change.action == "custos:Administrators.accept") {
+      // An invitation replaces a lost phone, whose codes must not work again. One in the second of
+      // the backup may be in it, and is only listed.
+      if (change.time > backup_created)
+        out.replaced_passwords.push_back(change.name());
     } else if (change.action == "custos:SignIn.set" || change.action == "custos:SignIn.remove") {
       // The backup's setting may admit groups that have lost their role since.
       out.ends_sign_in = out.ends_sign_in || change.time >= backup_created;

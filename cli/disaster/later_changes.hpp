@@ -13,6 +13,7 @@ struct repeated_changes {
   std::vector<audit::logged_change> originals; ///< The changes that were repeated.
   std::vector<std::string> removed_principals;
   std::vector<std::string> removed_users;
+  std::vector<std::string> replaced_passwords; ///< The people who have accepted a later invitation.
   std::vector<withdrawal> withdrawals;
   bool undoes_rekey = false;
   bool ends_sign_in = false; ///< The sign-in provider was changed or removed after the backup.

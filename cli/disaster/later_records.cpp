@@ -16,9 +16,12 @@ namespace {
 using change_position = std::tuple<std::int64_t, std::uint64_t, std::string, bool, std::string>;
 using ordered_changes = std::map<change_position, audit::logged_change>;
 
-/// Returns whether this is a coordinator's change of users, passwords, second factors or roles.
+/// Returns whether this is a coordinator's change of users, passwords, second factors, roles or the
+/// sign-in provider.
 bool is_about_accounts(std::string_view action) {
-  return action.starts_with("user.") || action.starts_with("role.");
+  return action.starts_with("user.") || action.starts_with("role.") ||
+         action == "custos:Administrators.accept" || action == "custos:SignIn.set" ||
+         action == "custos:SignIn.remove";
 }
 
 constexpr const char* repeat_action = "cluster.repeat";

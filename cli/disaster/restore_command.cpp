@@ -35,7 +35,8 @@ result<void> check_new_or_repeated(const restore_plan& plan) {
     return {};
   auto is_new = check_machine_is_new();
   if (!is_new)
-    is_new.failure().message += earlier ? ". To finish an earlier restore, use its arguments"
+    is_new.failure().message += earlier ? ". That is also the way to replace an earlier restore. "
+                                          "To finish one, use its arguments"
                                         : ". If this server has survived, use `custos recover`";
   return is_new;
 }

@@ -146,6 +146,10 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
   for (const auto& name : later.removed_users)
     if (users->user(name))
       CUSTOS_CHECK(users->remove(name));
+  for (const auto* const names : {&later.removed_principals, &later.replaced_passwords})
+    for (const auto& name : *names)
+      if (const auto user = users->user(name); user && user->has_login)
+        CUSTOS_CHECK(users->remove(name));
   CUSTOS_CHECK(merge_former_names(*store, out.old_names));
   CUSTOS_TRY(out.entries, store->scan(""));
   return out;

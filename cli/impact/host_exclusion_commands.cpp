@@ -45,6 +45,12 @@ std::string held_keys(session& s, const std::string& host) {
 result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
   CUSTOS_CHECK(s.fall_back_to_nodes());
   const bool is_on = a.state == "on";
+  if (!is_on && !a.reason.empty()) { // As in `--reason carried off`.
+    s.warn("the word off ends the quarantine. If it is a part of the reason, put the reason in "
+           "quotes");
+    CUSTOS_CHECK(
+        confirm_at_terminal(s, false, "This lets " + text::printable(a.host) + " have its keys."));
+  }
   bj::object body{{"quarantined", is_on}};
   if (!a.reason.empty())
     body["reason"] = a.reason;
@@ -60,7 +66,7 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
     return bj::value();
   s.say(is_on ? a.host + " is in quarantine and gets no keys" +
                     (is_everywhere ? "." : " from the other nodes.") + held_keys(s, a.host)
-              : a.host + " is not in quarantine any more.");
+              : a.host + " is now out of quarantine, and may get its keys.");
   return bj::value();
 }
 

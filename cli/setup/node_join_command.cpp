@@ -22,6 +22,9 @@ struct node_join_arguments {
 };
 
 result<boost::json::value> join_as_node(session& s, const node_join_arguments& a) {
+  if (a.token.starts_with(runtime::with_token_prefix(runtime::token_use::host, "")))
+    CUSTOS_CHECK(
+        runtime::clean_token(a.token, runtime::token_use::server)); // It names the right command.
   CUSTOS_CHECK(check_installed("node"));
   CUSTOS_CHECK(check_has_no_node());
   CUSTOS_TRY(const auto token, runtime::read_token_argument(a.token, runtime::token_use::server));

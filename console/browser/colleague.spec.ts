@@ -1,9 +1,12 @@
-// A colleague who has only the browser of a phone. It runs with or without the other files.
+// A colleague who has only the browser of a phone.
 
 import { type Browser, expect, type Page } from "@playwright/test";
 import jsQR from "jsqr";
 import { startProvider } from "./identity-provider";
 import { act, begin, button, card, finish, inspect, logIn, row, type Site, test } from "./site";
+
+// An option of the worker gives this file a site of its own, because it changes what web-2 has booted.
+test.use({ headless: true });
 
 const PHONE = { width: 390, height: 800 };
 const newPhone = (browser: Browser) => browser.newPage({ viewport: PHONE, isMobile: true, hasTouch: true });

@@ -384,6 +384,9 @@ std::string sentence_of(const logged_change& change) {
   if (predicate.empty())
     predicate =
         with_remark(predicate_of(change, true), spoken_members(readable_members(change.details)));
+  if (change.object.starts_with("principals/") && change.member("role").to == "auditor" &&
+      change.actor == coordinator_actor)
+    predicate += " (or operator, which the nodes do not record)";
   return spoken_text(change.who) + " " + predicate + caveats_of(change);
 }
 

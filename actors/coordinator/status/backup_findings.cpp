@@ -20,10 +20,9 @@ constexpr std::int64_t time_ahead_s_max = 600;
 const char* backup_code_of(const protocol::authority_overview& cluster, bool is_daily,
                            std::int64_t now) {
   if (!cluster.last_backup)
-    return !cluster.nodes.empty() &&
-                   std::ranges::none_of(cluster.nodes, &protocol::node_overview::answers)
-               ? "backup-unknown"
-               : "no-backup";
+    // A node knows only the backups that it has made, so the others may have one.
+    return std::ranges::all_of(cluster.nodes, &protocol::node_overview::answers) ? "no-backup"
+                                                                                 : "backup-unknown";
   if (*cluster.last_backup - now > time_ahead_s_max)
     return "backup-in-future";
   if (now - *cluster.last_backup > backup_age_s_max)

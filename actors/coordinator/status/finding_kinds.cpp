@@ -152,7 +152,7 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
     {"backup-old", severity::critical, fails, "Last backup", summed,
      "Cluster {cluster} was last backed up at {time}, more than 30 days ago."},
     {"backup-unknown", severity::unknown, passes, "Last backup", mentioned,
-     "The last backup of {cluster} is unknown, because no node answers."},
+     "The last backup of {cluster} is unknown, because a node does not answer."},
     {"backup-unverified", severity::unknown, passes, "Backups", own,
      "Nothing shows that the backup of {time} was stored."},
     {"backup-lacks-keys", severity::warning, passes, "Backups", own,

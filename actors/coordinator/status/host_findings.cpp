@@ -74,7 +74,8 @@ std::string services_remedy(const protocol::overview& site) {
 
 void judge_fleet(const protocol::overview& site, site_findings& out) {
   const host_tally hosts(site.trusted);
-  if (hosts.is_empty())
+  // Without a coordinator, only the hosts that have attested to an answering node are known.
+  if (hosts.is_empty() && !site.without_coordinator)
     out.push_back({.code = "no-hosts", .remedy = "custos host join-token"});
   const auto is_heard = [&hosts](const char* state) {
     return hosts.has(std::string("hosts-") + state);

@@ -5,6 +5,7 @@
 #include "cli/status_check.hpp"
 
 #include <boost/json.hpp>
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 namespace custos::cli::status_lines_tests {
@@ -70,8 +71,8 @@ TEST(status_lines, say_in_capitals_what_needs_somebody_and_what_to_do) {
             "Hosts          26 attested, 3 REFUSED, 1 quarantined  custos host list --refused\n"
             "Key providers  hr FAILS (kms1: refused)               custos provider status hr\n"
             "Certificates   hr at its key server ends TOMORROW     custos provider csr hr\n"
-            "Last backup    NEVER                                  custos backup create\n");
-  EXPECT_EQ(troubled(all).size(), 5U);
+            "Last backup    unknown\n");
+  EXPECT_EQ(troubled(all).size(), 4U);
 }
 
 TEST(status_lines, advice_and_makers_dates_need_nobody) {
@@ -95,6 +96,15 @@ TEST(status_lines, of_a_new_cluster_say_how_to_go_on) {
                         "Hosts          none yet  custos host join-token\n"
                         "Key providers  none yet  custos provider create\n"
                         "Last backup    16 min ago\n");
+}
+
+TEST(status_lines, claim_that_there_is_nothing_only_if_everyone_was_asked) {
+  const std::string site =
+      R"("trusted": [{"cluster": "", "hosts": {}}], "trust_authority": [{"cluster": "demo",
+      "leader": "n1", "nodes": [{"node": "n1", "answers": true}]}]})";
+  EXPECT_THAT(shown("{" + site), testing::ContainsRegex("Hosts +none yet.*Last backup +NEVER"));
+  EXPECT_THAT(shown(R"({"without_coordinator": true, )" + site),
+              testing::ContainsRegex("Hosts +unknown"));
 }
 
 TEST(status_lines, survive_answers_of_another_form) {

@@ -6,11 +6,14 @@ import itertools
 import json
 import re
 import shutil
+import time
 
 from aging_site import main
 from bound_site import GET_KEY, BoundSiteTest
 from release.released_site import HOST, LAPTOP, SERVERS, SPARE
 from released import RELEASED
+from small_site import code_of
+from stack import wait_for
 
 SECRET = ".config/custos/backup-passphrase"
 RESTORE = "custos restore backups --recipient-key secret"
@@ -90,6 +93,26 @@ custos audit export --site | sed 's/^/logs: /; s/$/\\r/' > records/custos.log.1;
                             "--passphrase-file secret")
         self.run_on("n2", "custos backup daily --out backups")
         self.assertIn("n3.example.org", self.restore_on_new(SPARE, "n2")["old_names"])
+
+    def accept_invitation(self, name):
+        token = self.run_on("n1", f"custos admin token {name} --role operator").stdout.strip()
+        body = json.dumps({"token": token, "password": "twelve bytes and more", "secret": "A" * 32,
+                           "code": code_of("A" * 32, int(time.time()) // 30)})
+        self.run_on("n1", f"curl --fail-with-body --cacert .config/custos/context/ca.crt --data '{body}' "
+                          "https://n1.example.org:8443/api/custos/v1/invitations")
+
+    def test_a_restore_revives_no_password_that_an_invitation_has_replaced(self):
+        self.set_up_new_site()
+        for name in "ann", "bob", "eve":
+            self.accept_invitation(name)
+        self.run_on("n1", f"custos backup daily --out backups; cp {SECRET} secret; mkdir records")
+        made = time.time()
+        wait_for("the next second", lambda: time.time() >= made + 1)
+        self.accept_invitation("eve")
+        self.run_on("n1", "custos admin remove bob; custos audit export --site > records/custos.log")
+        restored = self.restore_on_new("n2", "n1", "--audit records")
+        self.assertIn("accepted the invitation of eve", json.dumps(restored))
+        self.assertEqual([one["name"] for one in self.site.custos("user list", "n2")], ["ann"])
 
     def test_the_backups_of_all_releases_restore(self):
         self.set_up_machines()

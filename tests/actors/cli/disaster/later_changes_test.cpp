@@ -50,4 +50,17 @@ TEST_F(later_changes_test, take_the_person_and_time_of_an_earlier_release_from_i
   EXPECT_EQ(quarantine.since, 1798848000);
 }
 
+TEST_F(later_changes_test, end_a_sign_in_that_was_changed_after_the_backup) {
+  const auto set_at = [](const char* time) {
+    return audit::change_of(
+        "", {1, time, {"ann", "", "custos:SignIn.set", "https://id.example.org", "ok", ""}});
+  };
+  const auto done =
+      repeat_restrictions(state, {set_at("2027-01-02T00:00:00Z")}, backup_created).value();
+  EXPECT_TRUE(done.ends_sign_in);
+  EXPECT_THAT(done.lost, testing::ElementsAre(testing::HasSubstr("ann set the sign-in provider")));
+  EXPECT_FALSE(
+      repeat_restrictions(state, {set_at("2026-12-31T00:00:00Z")}, backup_created)->ends_sign_in);
+}
+
 } // namespace custos::cli::later_changes_tests
