@@ -67,9 +67,9 @@ class Consent(unittest.TestCase):
     def goes(self, done):
         self.assertEqual((done.returncode, done.stderr), (0, ""))
 
-    def refused(self, done, *why):
+    def refused(self, done, *why, lead="custos: --yes: "):
         self.assertEqual(done.returncode, USAGE, done.stderr)
-        for words in ("custos: --yes: ", "Nothing has changed", *why):
+        for words in (lead, "Nothing has changed", *why):
             self.assertIn(words, done.stderr)
 
     def present(self):
@@ -88,7 +88,8 @@ class Consent(unittest.TestCase):
             with self.subTest(command):
                 self.refused(self.script(*command.split()), why)
                 self.refused(self.script("--json", *command.split()), why)
-                self.refused(self.person("no", *command.split()), why, "Type yes to continue:")
+                self.refused(self.person("no", *command.split()), why, "Type yes to continue:",
+                             lead="Cancelled. ")
         self.assertEqual(self.present(), before)
         s.agent("web-1", "attest")
 

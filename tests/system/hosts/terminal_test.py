@@ -201,8 +201,8 @@ class Terminal(unittest.TestCase):
         self.assertIn("custos-host join", self.agent("web-4", "status", REFUSED))
         token = self.folder / "token"
         self.custos(f"cluster token --out {token}")
-        self.assertIn("it is for nodes", self.agent("web-4", f"join {token}", 77))
-        self.assertIn("it is for nodes",
+        self.assertIn("it is for servers", self.agent("web-4", f"join {token}", 77))
+        self.assertIn("it is for servers",
                       self.shown(["env", "-C", self.folder, *s.agent_command("web-4", "join", "token")], 77))
         token = self.folder / "fleet.token"
         self.custos(f"host join-token --life-seconds 1h --out {token}")

@@ -226,7 +226,7 @@ class NewSite(unittest.TestCase):
         self.assertEqual(stranger.run("custos init prod", check=False).returncode, 73)
         self.assertEqual(stranger.run("cat /etc/custos/ca.crt; rm /etc/custos/ca.crt").stdout, "foreign\n")
         stranger.run("custos cluster init --name old")
-        self.assertIn("a node already", stranger.run("custos init prod", check=False).stderr)
+        self.assertIn("a server already", stranger.run("custos init prod", check=False).stderr)
 
 
 def main():

@@ -425,7 +425,7 @@ class CheckBoot(unittest.TestCase):
         self.command("refresh-root")
         self.assertIn("has been withdrawn", self.listed("--boot-problems")[0]["problem"])
         self.assertNotIn("would come back", s.custos("status", check=False).stdout)
-        self.finds("next-boot", "failed", "no update rule", f"custos host approve {HOST}")
+        self.finds("next-boot", "failed", "accepts no updates", f"custos host approve {HOST}")
         self.assertEqual(self.listed()[0]["comes_back"], "no")
         s.custos("host", "approve", HOST, "--yes")
         self.assertEqual(self.listed()[0]["comes_back"], "unknown")

@@ -219,7 +219,7 @@ class RootDisk(Site):
     def test_another_kernel_and_no_node_are_explained(self):
         self.bound()
         done = self.initramfs("6.1.0-2")
-        self.refused(done, DENIED, "PCR 4")
+        self.refused(done, DENIED, "kernel 6.1.0-1 -> 6.1.0-2")
         self.assertIn(f"custos host approve {HOST}", done.stderr)
         self.stack.stop("n1")
         self.refused(self.initramfs(), UNAVAILABLE, "Connection refused")
