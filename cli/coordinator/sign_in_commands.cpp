@@ -83,7 +83,8 @@ result<bj::value> remove_sign_in(session& s) {
 
 result<bj::value> log_out_provider_people(session& s) {
   CUSTOS_CHECK(s.ask("DELETE", std::string(protocol::sign_in_path) + "/sessions"));
-  s.say("The provider's people must sign in again, and their unused tokens have ended.");
+  s.say("The provider's people must sign in again, and their unused tokens have ended. People and "
+        "users whom they have added keep their access, and `custos audit changes` shows those.");
   return bj::value();
 }
 

@@ -5,6 +5,7 @@
 #include "cli/cluster/site_backup.hpp"
 #include "cli/disaster/found_backups.hpp"
 #include "cli/offsite/backup_store.hpp"
+#include "cli/since.hpp"
 #include "cli/warn.hpp"
 
 namespace custos::cli {
@@ -26,7 +27,9 @@ result<chosen_backup> open_both(const std::string& cluster, const std::string& c
     auto other = open_coordinator_backup(coordinator, with);
     if (!other) // Callers report a failure under the name of the cluster's file.
       other.failure().message.insert(0, "its coordinator's file does not open: ");
-    CUSTOS_TRY(out.coordinator, std::move(other));
+    CUSTOS_CHECK(other);
+    out.coordinator = std::move(other->content);
+    out.coordinator_created = other->created;
   }
   return out;
 }
@@ -61,7 +64,7 @@ void add_eras(const std::vector<found_backup>& all, const opener_arguments& with
     auto opened = newest == nullptr ? make_error(errc::not_found, "")
                                     : open_coordinator_backup(newest->coordinator, with);
     if (opened)
-      out.other_inventories.push_back(std::move(opened->entries));
+      out.other_inventories.push_back(std::move(opened->content.entries));
     else if (!is_chosen)
       out.eras.erase(id);
   }
@@ -352,13 +355,23 @@ CLI::Option* backup_place::add_to(CLI::App* command) {
       "A backup file, or a folder or an sftp:// or s3:// URL whose newest backup is used");
 }
 
-result<backup::coordinator_content> open_coordinator_backup(const std::string& file,
-                                                            const opener_arguments& with) {
+result<opened_coordinator_backup> open_coordinator_backup(const std::string& file,
+                                                          const opener_arguments& with) {
   CUSTOS_TRY(auto opened, open_backup(file, with));
   auto* const content = std::get_if<backup::coordinator_content>(&opened.content);
   if (content == nullptr)
     return field_error(errc::invalid_argument, file, "expected a coordinator's backup");
-  return std::move(*content);
+  return opened_coordinator_backup{std::move(*content), opened.head.about.created};
+}
+
+void warn_of_older_half(const std::string& cluster_created,
+                        const std::string& coordinator_created) {
+  constexpr std::int64_t usual_gap_s_max = 30;
+  const auto older = unix_time_of(coordinator_created);
+  if (older && unix_time_of(cluster_created).value_or(0) - *older > usual_gap_s_max)
+    warn("this backup has the keys and settings of " + cluster_created +
+         ", but the people and the list of hosts of " + coordinator_created +
+         ". A restore loses the changes to those since then");
 }
 
 result<chosen_backup> choose_backup(const backup_place& place, const opener_arguments& with,

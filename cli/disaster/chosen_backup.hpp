@@ -22,9 +22,10 @@ struct chosen_backup {
   backup::description about;
   backup::cluster_content cluster;
   std::optional<backup::coordinator_content> coordinator = {};
-  std::size_t found = 1;   ///< So many backups of the site were there.
-  bool has_newer = false;  ///< One that may be newer had to be passed over.
-  bool has_rivals = false; ///< Its cluster is not known to have replaced all others.
+  std::string coordinator_created = {}; ///< It is older than `about` if no coordinator answered.
+  std::size_t found = 1;                ///< So many backups of the site were there.
+  bool has_newer = false;               ///< One that may be newer had to be passed over.
+  bool has_rivals = false;              ///< Its cluster is not known to have replaced all others.
   /// The eras of the site's backups in the same place, by the ids of their clusters.
   std::map<std::string, protocol::era_facts> eras = {};
   /// The coordinator's entries in the newest backup of each of them that may still run.
@@ -37,8 +38,15 @@ struct chosen_backup {
 result<chosen_backup> choose_backup(const backup_place& place, const opener_arguments& with,
                                     bool wants_coordinator);
 
+struct opened_coordinator_backup {
+  backup::coordinator_content content;
+  std::string created;
+};
 /// Opens a coordinator's backup. Fails if the file is a cluster's.
-result<backup::coordinator_content> open_coordinator_backup(const std::string& file,
-                                                            const opener_arguments& with);
+result<opened_coordinator_backup> open_coordinator_backup(const std::string& file,
+                                                          const opener_arguments& with);
+
+/// Warns if a backup's coordinator's file is clearly older than its cluster's file.
+void warn_of_older_half(const std::string& cluster_created, const std::string& coordinator_created);
 
 } // namespace custos::cli

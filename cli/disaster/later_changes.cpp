@@ -5,6 +5,7 @@
 #include "adapters/text/strings.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/since.hpp"
+#include "messages/clock.hpp"
 #include "messages/host_identity.hpp"
 
 namespace custos::cli {
@@ -205,7 +206,8 @@ result<void> apply_offline(cluster::config_state& state, const config_command& c
 
 result<repeated_changes> repeat_restrictions(cluster::config_state& state,
                                              const std::vector<audit::logged_change>& changes,
-                                             const std::string& backup_created) {
+                                             const std::string& backup_created,
+                                             const std::string& accounts_created) {
   const auto subjects = subjects_of(changes, *state.snapshot());
   std::map<std::string, std::size_t> last;
   for (std::size_t i = 0; i < changes.size(); ++i)
@@ -216,6 +218,8 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
   repeated_changes out;
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const auto& change = changes[i];
+    const auto& created =
+        change.node.empty() && !accounts_created.empty() ? accounts_created : backup_created;
     if (is_quarantine_object(change) && last[subjects[i]] != i &&
         flags.contains(subjects[i] + " " + change.time))
       continue; // The record of the host's flag stands for the same change.
@@ -241,22 +245,22 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     } else if (change.action == "custos:Administrators.accept") {
       // An invitation replaces a lost phone, whose codes must not work again. One in the second of
       // the backup may be in it, and is only listed.
-      if (change.time > backup_created)
+      if (change.time > created)
         out.replaced_passwords.push_back(change.name());
     } else if (change.action == "custos:SignIn.set" || change.action == "custos:SignIn.remove") {
       // The backup's setting may admit groups that have lost their role since.
-      out.ends_sign_in = out.ends_sign_in || change.time >= backup_created;
-      is_repeated = change.action == "custos:SignIn.remove" && change.time >= backup_created;
+      out.ends_sign_in = out.ends_sign_in || change.time >= created;
+      is_repeated = change.action == "custos:SignIn.remove" && change.time >= created;
     } else if (last[subjects[i]] == i) {
       CUSTOS_TRY(is_repeated, repeat_restriction(state, change, subjects[i]));
     }
     if (is_repeated)
       out.originals.emplace_back(change).object =
           change.object.starts_with("hosts/") ? subjects[i] : change.object;
-    if (is_repeated || change.time >= backup_created)
+    if (is_repeated || change.time >= created)
       (is_repeated ? out.repeated : out.lost)
           .push_back(change.time + " " + audit::sentence_of(change) +
-                     (!is_repeated && change.time == backup_created
+                     (!is_repeated && change.time == created
                           ? " (in the second of the backup, which may have it)"
                           : ""));
     out.undoes_rekey =
@@ -265,6 +269,21 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
   for (const auto& [subject, at] : deciding_records(changes, subjects))
     CUSTOS_CHECK(repeat_decision(state, subject.substr(subject.find('/') + 1), changes[at]));
   return out;
+}
+
+void repeat_removals_for_coordinator(const config_snapshot& cluster,
+                                     const std::string& accounts_created, repeated_changes& out) {
+  const auto since = unix_time_of(accounts_created).value_or(0);
+  for (const auto& [name, ended] : cluster.withdrawals) {
+    // A removal sets the generation to its time. The name may have been given another role since.
+    if (name == coordinator_principal || ended.generation < since ||
+        (ended.generation == since && cluster.principals.contains(name)))
+      continue;
+    out.withdrawals.push_back(ended);
+    out.removed_principals.push_back(name);
+    out.repeated.push_back(timestamp(ended.generation) + " the access of " + text::printable(name) +
+                           " was ended");
+  }
 }
 
 } // namespace custos::cli

@@ -20,9 +20,14 @@ struct repeated_changes {
 };
 /// Repeats the quarantines, revocations and removals of people that were not undone later.
 /// The result depends only on the arguments, so an interrupted restore can be repeated.
+/// `accounts_created` is the time of the coordinator's file, if that is older.
 result<repeated_changes> repeat_restrictions(cluster::config_state& state,
                                              const std::vector<audit::logged_change>& changes,
-                                             const std::string& backup_created);
+                                             const std::string& backup_created,
+                                             const std::string& accounts_created = {});
+/// Adds the removals that the cluster's file has, but a coordinator's file of that time lacks.
+void repeat_removals_for_coordinator(const config_snapshot& cluster,
+                                     const std::string& accounts_created, repeated_changes& out);
 
 /// Applies a command to the state, which stays as it is after a failure.
 result<void> apply_offline(cluster::config_state& state, const config_command& command);

@@ -46,7 +46,10 @@ bool is_restricting_call(const audit::logged_change& change) {
          change.action == "custos:Hosts.quarantine" || change.action == "custos:Keys.revoke";
 }
 
-bool may_be_missing(const audit::logged_change& change, const backup::description& from) {
+bool may_be_missing(const audit::logged_change& change, const backup::description& from,
+                    const std::string& accounts_created) {
+  if (is_about_accounts(change.action))
+    return change.time >= accounts_created;
   const bool is_later = change.time > from.created;
   if (is_restricting_call(change))
     return change.time >= from.created;
@@ -55,7 +58,7 @@ bool may_be_missing(const audit::logged_change& change, const backup::descriptio
   if (!change.is_configuration())
     return change.time >= from.created &&
            (change.action == "cluster.rekey" || change.action == "cluster.remove" ||
-            change.action == "custos:Backups.setRecoveryKey" || is_about_accounts(change.action));
+            change.action == "custos:Backups.setRecoveryKey");
   const bool is_of_later_era = from.history && change.details.era > from.history->era.number;
   return is_later || is_of_later_era || change.details.revision > from.revision ||
          (change.details.revision == from.revision &&
@@ -65,7 +68,8 @@ bool may_be_missing(const audit::logged_change& change, const backup::descriptio
 /// Returns the number of records in the file. A collector may have put text before each. It sets
 /// `has_nodes` if one of them is of a kind that only nodes write.
 std::size_t collect_later_changes(const std::filesystem::path& file,
-                                  const backup::description& after, ordered_changes& out,
+                                  const backup::description& after,
+                                  const std::string& accounts_created, ordered_changes& out,
                                   bool& has_nodes) {
   std::ifstream in(file, std::ios::binary);
   std::size_t records = 0;
@@ -81,7 +85,7 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
     const bool is_of_coordinator = is_about_accounts(action) || action.starts_with("custos:");
     const auto change = audit::change_of(is_of_coordinator ? "" : "node", *logged);
     if ((logged->record.outcome == "ok" || logged->record.outcome == audit::unknown_outcome) &&
-        may_be_missing(change, after))
+        may_be_missing(change, after, accounts_created))
       out.try_emplace({change.details.era, change.details.revision, change.time,
                        change.member("quarantined").to == true,
                        change.action + change.object + logged->record.detail},
@@ -96,7 +100,8 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
 } // namespace
 
 result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
-                                                             const backup::description& after) {
+                                                             const backup::description& after,
+                                                             const std::string& accounts_created) {
   const std::set<std::filesystem::path> compressed{".gz", ".xz", ".zst", ".bz2", ".zip"};
   ordered_changes found;
   bool has_nodes = false;
@@ -104,14 +109,14 @@ result<std::vector<audit::logged_change>> read_later_changes(const std::vector<s
     std::error_code failed;
     std::size_t records = 0;
     if (!std::filesystem::is_directory(place, failed))
-      records = collect_later_changes(place, after, found, has_nodes);
+      records = collect_later_changes(place, after, accounts_created, found, has_nodes);
     else
       for (std::filesystem::recursive_directory_iterator at(place, failed), end;
            !failed && at != end; at.increment(failed)) {
         if (compressed.contains(at->path().extension()))
           return field_error(errc::malformed, at->path(), "it is compressed. Unpack it first");
         if (at->is_regular_file(failed))
-          records += collect_later_changes(at->path(), after, found, has_nodes);
+          records += collect_later_changes(at->path(), after, accounts_created, found, has_nodes);
       }
     if (failed || records == 0)
       return field_error(errc::not_found, place,

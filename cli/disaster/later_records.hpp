@@ -10,7 +10,8 @@ namespace custos::cli {
 /// Returns the changes that the backup may lack, oldest first. Each place is a file of records, or
 /// a folder of such files. Warns of each file without a record, and fails for a place without any.
 result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
-                                                             const backup::description& after);
+                                                             const backup::description& after,
+                                                             const std::string& accounts_created);
 
 /// Returns the records that a restore into this era writes for the changes that it has repeated.
 /// From them, read_later_changes() finds these changes for another restore.

@@ -129,6 +129,7 @@ result<boost::json::value> try_backup(session& s, const rehearsal_arguments& a) 
     return field_error(
         errc::not_found, chosen.name,
         "the coordinator's backup is not beside it, so all hosts would have to join again");
+  warn_of_older_half(chosen.about.created, chosen.coordinator_created);
   const auto& keys = chosen.cluster.keys;
   CUSTOS_CHECK(
       adapt_inventory(chosen.coordinator->entries, keys,

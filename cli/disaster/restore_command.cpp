@@ -171,6 +171,9 @@ void describe_restore(const session& s, const restore_plan& plan, bool has_audit
          "from after the backup may still work. Run `custos admin close-list`.");
   if (plan.cluster.key_register.empty())
     warn("The backup has no register of keys. It fills again as hosts use their keys.");
+  if (plan.later.ends_sign_in)
+    warn("The sign-in provider was changed after the backup, so it is off now. To use one, run "
+         "`custos sign-in set`.");
   if (plan.later.undoes_rekey)
     warn("This backup is from before a rekey. It has the keys that were replaced, and hosts that "
          "have moved refuse it. Restore a later one if you can. Otherwise recover from the theft "

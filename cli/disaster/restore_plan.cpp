@@ -29,8 +29,14 @@ result<void> open_site_backup(const site_restore_arguments& a, restore_plan& out
   if (chosen.coordinator) {
     out.coordinator = *std::move(chosen.coordinator);
   } else if (a.coordinator_backup != cleared) {
-    CUSTOS_TRY(out.coordinator, open_coordinator_backup(a.coordinator_backup, with));
+    CUSTOS_TRY(auto named, open_coordinator_backup(a.coordinator_backup, with));
+    out.coordinator = std::move(named.content);
+    chosen.coordinator_created = named.created;
   }
+  warn_of_older_half(chosen.about.created, chosen.coordinator_created);
+  out.accounts_created = chosen.coordinator_created.empty()
+                             ? chosen.about.created
+                             : std::min(chosen.about.created, chosen.coordinator_created);
   out.backup_name = chosen.name;
   out.backups_found = chosen.found;
   out.about = chosen.about;
@@ -97,8 +103,12 @@ result<restore_plan> plan_restore(const site_restore_arguments& a) {
   const auto site_keys = out.cluster.keys;
   if (a.is_trial)
     CUSTOS_CHECK(make_trial(out));
-  CUSTOS_TRY(const auto changes, read_later_changes(a.audit, out.about));
-  CUSTOS_TRY(out.later, repeat_restrictions(state, changes, out.about.created));
+  CUSTOS_TRY(const auto changes, read_later_changes(a.audit, out.about, out.accounts_created));
+  const auto backed_up = state.snapshot();
+  CUSTOS_TRY(out.later,
+             repeat_restrictions(state, changes, out.about.created, out.accounts_created));
+  if (out.accounts_created < out.about.created)
+    repeat_removals_for_coordinator(*backed_up, out.accounts_created, out.later);
   CUSTOS_CHECK(apply_offline(
       state, cluster::principal_command(coordinator_principal, role::administrator, "restore")));
   CUSTOS_TRY(out.remaining_logins, end_keys_of_lost_servers(out.cluster, out.later));

@@ -28,6 +28,7 @@ struct restore_plan {
   backup::description about;
   backup::cluster_content cluster;
   backup::coordinator_content coordinator;
+  std::string accounts_created; ///< The time of the older of the two files.
   eras_by_id earlier_eras;
   std::vector<std::string> earlier_urls; ///< The servers of those eras may answer there.
   repeated_changes later;

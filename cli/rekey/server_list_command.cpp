@@ -25,6 +25,7 @@ const char* service_state(std::optional<bool> works) {
 }
 
 result<bj::value> list_servers(session& s) {
+  CUSTOS_CHECK(s.fall_back_to_nodes());
   CUSTOS_TRY(const auto answer,
              s.ask("GET", std::string("/api/custos/v1/overview?hosts=false&patience-ms=3000")));
   const auto site = protocol::decode<protocol::overview>(json::object_in(answer));
@@ -34,18 +35,20 @@ result<bj::value> list_servers(session& s) {
       servers[node.node].serves_hosts = node.answers;
       servers[node.node].problem = node.problem;
     }
-  CUSTOS_TRY(const auto group, read_coordinators(s));
+  CUSTOS_TRY(const auto group,
+             s.uses_nodes() ? result(protocol::coordinator_list()) : read_coordinators(s));
   for (const auto& one : group.coordinators) {
     servers[one.name].serves_console = one.answers;
     servers[one.name].console_url = one.url;
   }
   bj::array rows;
   for (const auto& [name, one] : servers)
-    rows.push_back(bj::object{{"server", name},
-                              {"key_service", service_state(one.serves_hosts)},
-                              {"console", service_state(one.serves_console)},
-                              {"url", one.console_url},
-                              {"problem", one.problem}});
+    rows.push_back(
+        bj::object{{"server", name},
+                   {"key_service", service_state(one.serves_hosts)},
+                   {"console", s.uses_nodes() ? "unknown" : service_state(one.serves_console)},
+                   {"url", one.console_url},
+                   {"problem", one.problem}});
   return bj::value(std::move(rows));
 }
 

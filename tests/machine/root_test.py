@@ -199,7 +199,8 @@ update-grub""")
         self.set_arguments("init_on_free=0")
         said = self.reboot(self.recovery_key)
         self.expect("refused, the screen says why, and the recovery key opens the disk",
-                    re.search(r"no key for the disk: .*(init_on_free|PCR [48]).*\n.*host approve machine", said), said)
+                    re.search(r"no key for the disk: .*(init_on_free|PCR [48]).*\n.*host approve machine",
+                              said), said)
 
     def comes_back(self):
         """Reboots the machine, which must open its root with a key from the node and attest."""

@@ -92,7 +92,7 @@ constexpr action_phrase action_phrases[] = {
     {"Administrators.delete", "ended", "end", "the access of {}"},
     {"Administrators.logIn", "fetched", "fetch", "the certificate of {}"},
     {"Administrators.accept", "accepted", "accept", "the invitation of {}"},
-    {"SignIn.set", "set", "set", "the sign-in provider to {}"},
+    {"SignIn.set", "set", "set", "the sign-in provider"},
     {"SignIn.remove", "removed", "remove", "the sign-in provider"},
     {"SignIn.logOut", "logged out", "log out", "the people of the sign-in provider"},
     {"coordinator.rehearsed_backup", "rehearsed", "rehearse", "a restore"},

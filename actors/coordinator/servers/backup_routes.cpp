@@ -54,8 +54,10 @@ async<> set_recovery_key(const rooms& in, call& c, gateway::backup_recipient key
   c.about.object = key.thumbprint;
   const auto server = c.request.query.find("secret-on");
   co_return in.known->change_recovery([&](recovery_setting& setting) {
-    if (std::exchange(setting.public_key, key.key.public_pem()) != key.key.public_pem())
+    if (std::exchange(setting.public_key, key.key.public_pem()) != key.key.public_pem()) {
       setting.secret_on.clear(); // The servers have only the former secret.
+      setting.last_rehearsal = {};
+    }
     if (server != c.request.query.end() && is_object_name(server->second))
       setting.secret_on.insert(server->second);
   });

@@ -103,8 +103,9 @@ class Invitations(SmallSite):
         status, answer = self.call(self.coordinator, "PATCH /api/custos/v1/key-policy",
                                    {"requires_code": True}, headers=ann)
         self.assertEqual(status, 200, answer)
-        self.assertEqual(self.call(self.coordinator, f"POST {ACCOUNT}/credentials",
-                                   {"secret": SECRET, "code": code()}, headers=proof("eve", PASSWORD))[0], 403)
+        status, answer = self.call(self.coordinator, f"POST {ACCOUNT}/credentials",
+                                   {"secret": SECRET, "code": code()}, headers=proof("eve", PASSWORD))
+        self.assertEqual(status, 403, answer)
 
 
 if __name__ == "__main__":

@@ -114,6 +114,23 @@ custos audit export --site | sed 's/^/logs: /; s/$/\\r/' > records/custos.log.1;
         self.assertIn("accepted the invitation of eve", json.dumps(restored))
         self.assertEqual([one["name"] for one in self.site.custos("user list", "n2")], ["ann"])
 
+    def test_an_older_file_of_the_coordinator_admits_nobody_who_was_removed(self):
+        self.set_up_new_site()
+        for name in "ann", "bob":
+            self.accept_invitation(name)
+        self.run_on("n1", f"""custos user add eve --roles Auditor --password-file {SECRET}
+custos backup daily --out old; cp {SECRET} secret; mkdir records""")
+        made = time.time()
+        wait_for("the next second", lambda: time.time() >= made + 1)
+        self.run_on("n1", "custos admin remove bob; custos user remove eve")
+        removed = time.time()
+        wait_for("the next second", lambda: time.time() >= removed + 1)
+        self.run_on("n1", """custos audit export --site > records/custos.log
+custos backup daily --out backups; cp old/*-coordinator.* backups/*-coordinator.*""")
+        self.assertIn("the access of bob", json.dumps(self.restore_on_new("n2", "n1", "--audit records")))
+        self.assertEqual([one["name"] for one in self.site.custos("user list", "n2")], ["ann"])
+        self.assertNotIn("bob", self.run_on("n2", "custos admin list").stdout)
+
     def test_the_backups_of_all_releases_restore(self):
         self.set_up_machines()
         backups = sorted(RELEASED.glob("*/cluster.custos-backup"))

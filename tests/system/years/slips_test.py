@@ -106,6 +106,9 @@ for file in *; do cp $file ../renamed/${file^^}.txt; sed 's/$/\\r/' $file > ../c
         self.add_other_hosts()
         self.shut_out()
         self.read_backups()
+        self.site.systemctl("stop", ["n1", "n2"])
+        self.wait_result(LAPTOP, "custos server list",
+                         lambda done: re.search(r"(?s)n1 +down +unknown.*n3 +\w+ +unknown", done.stdout))
 
 
 if __name__ == "__main__":
