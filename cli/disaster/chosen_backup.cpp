@@ -25,9 +25,10 @@ result<chosen_backup> open_both(const std::string& cluster, const std::string& c
                     std::get<backup::cluster_content>(std::move(opened.content))};
   if (!coordinator.empty()) {
     auto other = open_coordinator_backup(coordinator, with);
-    if (!other) // Callers report a failure under the name of the cluster's file.
+    if (!other) { // Callers report a failure under the name of the cluster's file.
       other.failure().message.insert(0, "its coordinator's file does not open: ");
-    CUSTOS_CHECK(other);
+      return other.failure();
+    }
     out.coordinator = std::move(other->content);
     out.coordinator_created = other->created;
   }

@@ -44,13 +44,12 @@ std::vector<std::string> with_clean_host_lists(const std::vector<std::string>& a
     const auto start = has_value ? option.size() + 1 : 0;
     const bool is_value = has_value || (is_in_list && !one->starts_with('-'));
     is_in_list = is_value || *one == option;
-    if (!is_value || one->find_first_of(" \t\r\n\xEF") == std::string::npos)
-      out.push_back(*one);
-    else if (const auto names = clean_host_list(std::string_view(*one).substr(start));
-             !names.empty())
+    const bool needs_cleaning = is_value && one->find_first_of(" \t\r\n\xEF") != std::string::npos;
+    const auto names = needs_cleaning ? clean_host_list(std::string_view(*one).substr(start)) : "";
+    if (!names.empty())
       out.push_back(one->substr(0, start) + names);
-    else if (has_value)
-      out.push_back(*one); // It is refused, with its characters shown.
+    else if (!needs_cleaning || has_value) // A blank value behind "=" is refused later.
+      out.push_back(*one);
   }
   return out;
 }
