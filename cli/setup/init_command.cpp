@@ -233,8 +233,9 @@ void print_invitations(const session& s, const std::string& name, const bj::obje
                "within an hour. Keep them secret.\n";
   line("On a second server", "custos join", "second_node_token", runtime::token_use::server);
   line("On a third server", "custos join", "third_node_token", runtime::token_use::server);
-  line("On your own machine, to log in as an administrator with the name operator", "custos login",
-       "login_token", runtime::token_use::login);
+  line("On your own machine", "custos login", "login_token", runtime::token_use::login);
+  if (site.contains("login_token"))
+    std::cout << "That login has the name operator, and the role administrator.\n";
   line("On the first host", "custos-host join", "host_token", runtime::token_use::host);
   if (site.contains("host_token")) // A restored site keeps its settings.
     std::cout << "\nWe recommend `custos trust settings --strict-changes true`.\nScripts then need "
