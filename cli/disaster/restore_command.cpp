@@ -161,7 +161,7 @@ void describe_restore(const session& s, const restore_plan& plan, bool has_audit
   for (const auto& sentence : plan.later.lost)
     s.say("Lost: " + text::printable(sentence));
   warn(std::string(has_audit ? "Any other changes" : "All changes") + " after " +
-       plan.about.created + (is_repeated ? " and before that restore" : "") +
+       plan.accounts_created + (is_repeated ? " and before that restore" : "") +
        " are lost, including quarantines, revocations and removed administrators. Hosts that "
        "joined later must join again.");
   for (const auto& warning : is_repeated ? std::vector<std::string>() : plan.remaining_logins)

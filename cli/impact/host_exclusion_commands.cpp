@@ -66,7 +66,7 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
     return bj::value();
   s.say(is_on ? a.host + " is in quarantine and gets no keys" +
                     (is_everywhere ? "." : " from the other nodes.") + held_keys(s, a.host)
-              : a.host + " is now out of quarantine, and may get its keys.");
+              : a.host + " is not in quarantine now.");
   return bj::value();
 }
 

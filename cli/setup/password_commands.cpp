@@ -30,7 +30,8 @@ result<std::string> ask_for_first_code(const session& s, const coordinator::seco
   s.say("Enter this secret in an authenticator app, as a time-based key:\n");
   std::cout << "  " << as_text(factor.secret->reveal_secret()) << "\n\n" << std::flush;
   std::string code;
-  for (int left = 3; left > 0; --left) {
+  constexpr int tries_max = 3;
+  for (int tries = 0; tries < tries_max; ++tries) {
     s.say("Type the six digits that the app shows:");
     if (!std::getline(std::cin, code))
       break;

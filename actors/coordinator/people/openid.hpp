@@ -14,7 +14,7 @@ inline constexpr std::int64_t sign_in_life_s = 15 * 60;
 /// Fails with errc::invalid_argument unless the setting is complete and within its limits.
 result<void> check_sign_in(const protocol::sign_in_setting& setting);
 
-/// What a provider publishes about itself (OpenID Connect Discovery 1.0, 3).
+/// The endpoints and abilities in a discovery document (OpenID Connect Discovery 1.0, 3).
 struct openid_provider {
   std::string authorization_url, token_url, keys_url;
   std::string userinfo_url; ///< It may be empty.

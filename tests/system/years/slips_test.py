@@ -83,6 +83,8 @@ class Slips(GuideReader):
     def shut_out(self):
         self.slip("ann", "custos host quarantine db-1", CANCELLED, "no")
         self.type_line("ann", "custos host quarantine db-1 --reason stolen")
+        self.slip(LAPTOP, "custos host quarantine db-1 --reason carried off", "(?s)in quotes.*Cancelled",
+                  "no")
         self.assertIn("operator is the name of a login. Its role is administrator",
                       self.type_line(LAPTOP, "custos undo"))
         self.slip(LAPTOP, "custos undo 999", "no change of the last 30 days.*`custos undo`")
