@@ -170,6 +170,7 @@ system_test(system_keyserver_soak ../../bench/keyserver_soak.py 240 ALONE SUBJEC
 system_test(system_new_site manual/new_site_test.py 900 MAY_SKIP)
 system_test(system_separate_machines manual/separate_machines_test.py 600 MAY_SKIP)
 system_test(system_manual manual/manual_test.py 300)
+system_test(system_tpm_device manual/tpm_device_test.py 300 MAY_SKIP NO_BINARIES)
 system_test(system_operations manual/operations_test.py 600 MAY_SKIP)
 system_test(system_pages manual/pages_test.py 300 QUICK)
 system_test(system_reference manual/reference_test.py 240 QUICK)

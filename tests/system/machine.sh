@@ -25,7 +25,7 @@ mkdir -m 755 "$root"/{proc,dev,run,mnt,var,var/lib,var/log}
 mkdir -m 1777 "$root/tmp"
 mkdir -m 700 "$root/root"
 mount -t proc proc "$root/proc"
-for one in null zero full random urandom tty; do
+for one in null zero full random urandom tty fuse; do
   : > "$root/dev/$one"
   mount --bind "/dev/$one" "$root/dev/$one"
 done

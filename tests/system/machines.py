@@ -21,7 +21,8 @@ SESSION = """[ ! -e ~/.session ] || . ~/.session
 trap 'export -p > ~/.session' EXIT
 cd "$1"
 """
-PROBE = """ip link add probe type bridge
+PROBE = """: < /dev/fuse
+ip link add probe type bridge
 ip link add near type veth peer name far
 mount -t tmpfs probe /mnt
 mkdir /mnt/upper /mnt/work /mnt/both

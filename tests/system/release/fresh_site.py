@@ -35,6 +35,7 @@ if mkdir state; then
     > setup.conf
   swtpm_setup --tpm2 --tpmstate state --config setup.conf --create-ek-cert --pcr-banks sha256
 fi
+[ -e /dev/fuse ] || mknod /dev/fuse c 10 229
 setsid python3 tpm_device.py "$PWD" &
 until [ -e /dev/tpmrm0 ]; do read -rt 0.05 <> <(:) || true; done
 ./measured-boot --tcti device:/dev/tpmrm0 --log /sys/kernel/security/tpm0/binary_bios_measurements \\
@@ -97,7 +98,8 @@ class FreshSite:
         folder.mkdir(exist_ok=True)
         if state:
             shutil.copytree(state, folder / "state")
-        shutil.copy(TREE / "tests/system/manual/tpm_device.py", folder)
+        for module in ("tpm_device.py", "fuse_file.py"):
+            shutil.copy(TREE / "tests/system/manual" / module, folder)
         shutil.copy(self.folder / "custos/usr/libexec/custos/measured-boot", folder)
         (folder / "start").write_text(START_TPM)
         units = root / "etc/systemd/system"
