@@ -26,7 +26,7 @@ PROGRESS_S = 60
 FAILURE_LINES_MAX = 25
 PROGRESS_COLUMNS_MAX = 200
 EXIT_BUSY, EXIT_SKIPPED = 75, 77
-PASSED_EARLIER, OUTDATED = "passed earlier", "outdated pass"
+PASSED_EARLIER, ACCEPTED, OUTDATED = "passed earlier", "accepted", "outdated pass"
 # CTest, unittest and GoogleTest exit with 0 after they have skipped tests, so their summaries are read.
 SKIP_REPORT = re.compile(r"The following tests did not run:|No tests were found|OK \(.*skipped=|Ran 0 tests"
                          r"|\[  SKIPPED \]|skipped: ")
@@ -127,6 +127,8 @@ class ReleaseCheck:
         if passed and passed.outcome == PASSED:
             if passed.digest == digest:
                 return PASSED, passed
+            if passed.accepted_for == digest and not attempt:
+                return ACCEPTED, passed
             if self.keep_passes and not attempt:
                 return PASSED_EARLIER, passed
             if not attempt:
@@ -134,7 +136,21 @@ class ReleaseCheck:
         return attempt.outcome if attempt else "not run", attempt
 
     def has_passed(self, step: Step, files: dict[str, str]) -> bool:
-        return self.state_of(step, files)[0] in (PASSED, PASSED_EARLIER)
+        return self.state_of(step, files)[0] in (PASSED, PASSED_EARLIER, ACCEPTED)
+
+    def accept(self, steps: list[Step], reason: str) -> None:
+        """Records that the earlier passes of these steps count for the current files. Exits without a
+        change if one of the steps has no such pass."""
+        files = current_files()
+        for step in steps:
+            if not self.has_passed(step, files) and (state := self.state_of(step, files)[0]) != OUTDATED:
+                sys.exit(f"release-check: {step.name} has no pass to accept ({state}). "
+                         f"Run ./dev release-check {step.name}")
+        for step in steps:
+            if self.state_of(step, files)[0] != PASSED:
+                self.results.record(step.name, dataclasses.replace(
+                    self.results.passes[step.name], reason=reason,
+                    accepted_for=digest_of(files, step.command, step.uses)))
 
     def stop(self, number: int, _frame: object) -> None:
         self.stop_signal = number
@@ -220,10 +236,13 @@ class ReleaseCheck:
         print_table(rows)
         show(f"{sum(self.has_passed(step, files) for step in steps)} of {len(steps)} steps have passed.")
         for step in steps:
+            state, result = self.state_of(step, files)
+            if result and state == ACCEPTED:
+                show(f"{step.name} was accepted from {result.commit}: {result.reason}")
             if self.has_passed(step, files) and (skips := self.results.passes[step.name].partly_skipped):
                 show(f"{step.name} passed without some cases of {skips}.")
         if any(row[1] == OUTDATED for row in rows):
-            show("Files have changed since some steps passed. Use --keep-passes to count those passes.")
+            show("Files have changed since some steps passed. Run them again, or use --accept REASON STEP.")
         if files.get(str(PASSES)) != committed_files().get(str(PASSES)):
             show(f"Commit {PASSES}, so that other clones have these results.")
         if failures := sorted(map(str, FOLDER.glob("*.failed-*.log"))):
@@ -246,8 +265,12 @@ def check_tree(steps: list[Step]) -> int:
     parser.add_argument("--status", action="store_true", help="print the results so far, and run nothing")
     parser.add_argument("--keep-passes", action="store_true",
                         help="count passes from earlier states of the tree, for example after a fix")
+    parser.add_argument("--accept", metavar="REASON",
+                        help="record why the outdated passes of the named steps still count, and run nothing")
     parser.add_argument("--again", action="store_true", help="run the steps even if they have passed")
     given = parser.parse_intermixed_args()
+    if given.accept is not None and not (given.accept.strip() and given.names):
+        parser.error("--accept needs a reason, and the steps to which it applies")
     selected = [] if given.names else steps
     for name in given.names:
         name = MERGED_STEPS.get(name, name)
@@ -261,11 +284,13 @@ def check_tree(steps: list[Step]) -> int:
                      *((step.name, duration(step.limit_s), step.command, step.part) for step in selected)])
         return 0
     lock = TreeLock(FOLDER / "lock")
-    if not given.status and not lock.take():
+    if (given.accept or not given.status) and not lock.take():
         print(f"release-check: cannot start. {lock.other_holder()}", file=sys.stderr)
         return EXIT_BUSY
     check = ReleaseCheck(given.keep_passes, lock)
-    if not given.status:
+    if given.accept:
+        check.accept(selected, given.accept)
+    elif not given.status:
         check.run(selected, given.again)
     return check.report(steps, selected)
 

@@ -88,6 +88,8 @@ def steps_of(tree: pathlib.Path) -> list[Step]:
         *part("suite",
               Step("test-all", f"CI=1 {PACKAGED} test --all -E '^system_arm64$'",
                    uses=(*ALL_TESTS, "console/*", "*.md"))),
+        *part("speed", Step("bench-check", f"./dev bench --check {LAST_RELEASE}",
+                            uses=("bench/*", "!bench/*.md", "tests/*.hpp", "tests/data/*"))),
         *part("asan", Step("sanitize-asan", "CI=1 ./dev sanitize 300 asan", uses=ALL_TESTS)),
         *part("tsan", Step("sanitize-tsan", "CI=1 ./dev sanitize 300 tsan", uses=ALL_TESTS)),
     ]

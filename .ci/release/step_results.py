@@ -21,6 +21,8 @@ class Result:
     commit: str
     digest: str  # The step's command and inputs.
     partly_skipped: str = ""  # The tests that passed without some of their cases.
+    accepted_for: str = ""  # The digest of a later state, for which this pass was accepted.
+    reason: str = ""  # Why the changes up to that state do not concern the step.
 
     def is_failure(self) -> bool:
         return self.outcome.startswith((FAILED, TIMED_OUT))

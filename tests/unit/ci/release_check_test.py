@@ -217,6 +217,28 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(self.check("--status", code=1), [])
         self.assert_row("one", "outdated pass")
 
+    def test_an_accepted_pass_counts_with_its_reason_until_the_next_change(self):
+        self.steps = {"one": "true", "two": "true"}
+        self.check()
+        self.write("source", "second")
+        self.assertEqual(self.check("--accept", "only a message changed", "one"), [])
+        self.check("--status", "one")
+        self.assert_row("one", "accepted")
+        self.assert_row("two", "outdated pass")
+        self.assertRegex(self.output, r"one was accepted from \w+: only a message changed")
+        self.write("source", "third")
+        self.check("--status", "one", code=1)
+
+    def test_only_named_steps_that_have_passed_can_be_accepted(self):
+        self.steps = {"one": "true", "two": "false"}
+        self.check(code=1)
+        self.write("source", "second")
+        self.check("--accept", "a reason", code=2)
+        self.check("--accept", " ", "one", code=2)
+        self.check("--accept", "a reason", "one", "two", code=1)
+        self.assertIn("two has no pass to accept", self.output)
+        self.check("--status", "one", code=1)
+
     def test_a_pass_does_not_count_if_files_changed_during_the_step(self):
         self.steps = {"one": "echo second >source"}
         self.check(code=1)
