@@ -180,7 +180,8 @@ class CheckBoot(unittest.TestCase):
         settings = self.folder / "etc/root/initramfs.json"
         settings.write_text(settings.read_text().replace(f'"{HOST}"', '"former-name"'))
         self.rebuild()
-        self.finds("initramfs", "failed", "is stale", "refresh-root")
+        answer = self.finds("initramfs", "unknown", "is stale", "refresh-root")
+        self.assertEqual(answer["comes_back"], "unknown", "a former name may still attest")
         exit_before = s.custos("status", check=False).returncode
         for _ in range(2):
             done = self.command("refresh-root")
@@ -192,13 +193,24 @@ class CheckBoot(unittest.TestCase):
         s.start_host(HOST)
         self.assertTrue(s.wait_state(HOST, "attested")["boot_check"]["stale_initramfs"])
         self.assertRegex(s.custos("host", "list", "--boot-problems"),
-                         rf"{HOST} +attested .* would not come back: .* is stale: .*update-initramfs")
+                         rf"{HOST} +attested .*: .* is stale: .*update-initramfs")
         status = s.custos("status", check=False)
-        self.assertRegex(status.stdout, "1 WOULD NOT COME BACK, 1 with a STALE INITRAMFS +custos host list")
+        self.assertRegex(status.stdout, "1 with a STALE INITRAMFS, 1 unknown +custos host list")
         self.assertEqual(status.returncode, exit_before)
         self.rebuild()
         self.assertEqual(self.command("refresh-root").returncode, 0)
         self.assertFalse(self.listed()[0]["stale_initramfs"])
+
+    def test_an_older_host_toml_is_no_yes_until_a_boot_has_proved_it(self):
+        self.rebuild({"etc/custos/host.toml": "pcrs = [0, 7]\n"})
+        self.assertTrue(self.finds("initramfs", "unknown", "older host.toml")["stale_initramfs"])
+        self.rebuild({"etc/custos/host.toml": "pcrs = [0, 7]\n"}, base=RELEASED)
+        self.finds("initramfs", "unknown", "older host.toml")
+        log = self.folder / "log"
+        self.rebuild({"etc/custos/host.toml": "pcrs = [0, 7]\n"})
+        self.files.choose(KERNEL, STATIC)
+        log.write_bytes(self.files.measured().log())
+        self.finds("initramfs", "warning", "older host.toml", log=log)
 
     def test_an_initramfs_that_cannot_be_found_is_stale_until_one_is_made(self):
         shutil.rmtree(self.files.boot)
@@ -239,7 +251,7 @@ class CheckBoot(unittest.TestCase):
         self.rebuild({"conf/conf.d/ip": "IP=192.0.2.7::192.0.2.1:255.255.255.0::lo\n"})
         self.finds("network", "unknown", "not reached a node with ip=192.0.2.7")
         (self.folder / "etc/initramfs-network").write_text("vlan=lo.7:lo # the servers\n")
-        self.finds("initramfs", "failed", "initramfs-network has changed")
+        self.finds("initramfs", "unknown", "initramfs-network has changed")
         self.rebuild({"etc/custos/initramfs-network": "vlan=lo.7:lo\n"})
         self.finds("network", "unknown", "with vlan=lo.7:lo")
 

@@ -36,7 +36,7 @@ void check_root_volumes(const check_request& request, const boot_settings& setti
                         bool is_running_boot, boot_check& out) {
   const auto identity = ask_identity(request.agent);
   const auto image = read_next_initramfs(next, request.places);
-  check_initramfs(image, request.in, settings, identity, out);
+  check_initramfs(image, request.in, settings, identity, is_running_boot, out);
   if (image) {
     check_opened_volumes(*image, request.in, settings, out.findings);
     check_later_volumes(*image, request, data, out.findings);

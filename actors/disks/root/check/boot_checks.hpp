@@ -47,7 +47,7 @@ bool has_same_trust(const boot_settings& settings, const std::string& host,
 /// Checks that the initramfs contains Custos and the current settings.
 void check_initramfs(const result<next_initramfs>& image, const folders& in,
                      const boot_settings& settings, const result<host_identity>& identity,
-                     boot_check& out);
+                     bool is_running_boot, boot_check& out);
 /// Checks that the initramfs opens the bound volumes, and asks for no other passphrase.
 void check_opened_volumes(const next_initramfs& image, const folders& in,
                           const boot_settings& settings, boot_findings& out);

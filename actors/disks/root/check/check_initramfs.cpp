@@ -2,6 +2,7 @@
 
 #include "actors/disks/root/check/boot_checks.hpp"
 #include "actors/disks/root/check/stale_initramfs.hpp"
+#include "actors/disks/root/check/used_network.hpp"
 #include "adapters/files/files.hpp"
 
 #include <algorithm>
@@ -64,6 +65,11 @@ boot_finding stale_finding(std::string text, std::string advice) {
   return {"initramfs", check_result::failed, std::move(text), std::move(advice), true};
 }
 
+/// Returns a finding for outdated settings that may still work, as a former name or CA often does.
+boot_finding doubtful_finding(std::string text, std::string advice) {
+  return {"initramfs", check_result::unknown, std::move(text), std::move(advice), true};
+}
+
 std::string unreadable_advice(const error& why) {
   if (why.code == errc::unavailable)
     return "Install that program, and check again";
@@ -76,7 +82,7 @@ std::string unreadable_advice(const error& why) {
 void check_unreadable(const error& why, const folders& in, boot_check& out) {
   if (is_initramfs_marked_stale(in)) {
     out.outdated_trust = std::string("the initramfs is stale: ") + changed_trust + " have changed";
-    out.findings.push_back(stale_finding(out.outdated_trust, any_rebuild_advice));
+    out.findings.push_back(doubtful_finding(out.outdated_trust, any_rebuild_advice));
   }
   out.findings.push_back(
       {"initramfs", why.code == errc::not_found ? check_result::failed : check_result::unknown,
@@ -92,7 +98,7 @@ bool has_same_trust(const boot_settings& settings, const std::string& host,
 
 void check_initramfs(const result<next_initramfs>& image, const folders& in,
                      const boot_settings& settings, const result<host_identity>& identity,
-                     boot_check& out) {
+                     bool is_running_boot, boot_check& out) {
   if (!image)
     return check_unreadable(image.failure(), in, out);
   auto& findings = out.findings;
@@ -113,22 +119,28 @@ void check_initramfs(const result<next_initramfs>& image, const folders& in,
     return findings.push_back(stale_finding(
         "the settings in " + image->name + " cannot be read: " + copy.failure().message, advice));
   const auto stale = image->name + " is stale: ";
-  if (identity && !has_same_trust(settings, identity->host, identity->services))
-    return findings.push_back(stale_finding(stale + changed_trust + " have changed",
-                                            "Run `custos-host refresh-root`. " + advice));
-  if (!has_same_trust(*copy, settings.host, settings.trusted)) {
+  const bool is_refreshed =
+      !identity || has_same_trust(settings, identity->host, identity->services);
+  if (is_refreshed && !has_same_trust(*copy, settings.host, settings.trusted))
     out.outdated_trust = stale + changed_trust + " have changed";
-    return findings.push_back(stale_finding(out.outdated_trust, advice));
-  }
   if (const auto change = changed_volume_setting(*copy, settings); !change.empty())
     return findings.push_back(stale_finding(stale + change + " after it was made", advice));
-  if (differs_from_copy(*image, in, "initramfs-network"))
-    return findings.push_back(
-        stale_finding(stale + "/etc/custos/initramfs-network has changed", advice));
   if (const auto wanted = image->values_of("custos.unlock"); std::ranges::count(wanted, "0") > 0)
     return findings.push_back({"initramfs", check_result::failed,
                                "the kernel's argument custos.unlock=0 turns Custos off",
                                "Remove it from the boot loader's configuration"});
+  if (!is_refreshed)
+    return findings.push_back(doubtful_finding(stale + changed_trust + " have changed",
+                                               "Run `custos-host refresh-root`. " + advice));
+  if (!out.outdated_trust.empty())
+    return findings.push_back(doubtful_finding(out.outdated_trust, advice));
+  if (differs_from_copy(*image, in, "initramfs-network"))
+    return findings.push_back(
+        doubtful_finding(stale + "/etc/custos/initramfs-network has changed", advice));
+  const bool has_other_settings = differs_from_copy(*image, in, "host.toml");
+  if (has_other_settings && !(is_running_boot && has_used_network_of(*image, in)))
+    return findings.push_back(doubtful_finding(
+        stale + "it has an older host.toml, with which this boot has not got a key", advice));
   if (image->is_from_earlier_release())
     return findings.push_back(
         {"initramfs", check_result::warning,
@@ -136,7 +148,7 @@ void check_initramfs(const result<next_initramfs>& image, const folders& in,
              " has an earlier release of Custos, which needs a correct clock and every volume",
          advice, true});
   if (copy->wait_s != settings.wait_s || copy->kept_key_wait_s != settings.kept_key_wait_s ||
-      differs_from_copy(*image, in, "host.toml"))
+      has_other_settings)
     return findings.push_back(
         {"initramfs", check_result::warning,
          image->name + " contains Custos, but an older host.toml or --boot-wait-seconds", advice});
