@@ -90,7 +90,7 @@ bool is_routine(const logged_change& change) {
       "provider.client-key",   "coordinator.backup_night", "coordinator.backup_stored",
       "cluster.backup_stored"};
   if (std::ranges::find(actions, change.action) != actions.end())
-    return true;
+    return change.member("problem").to.is_null();
   // The coordinator admits each host that joins.
   return change.who == "coordinator" &&
          (change.action == "custos:Hosts.admit" ||

@@ -102,6 +102,7 @@ constexpr action_phrase action_phrases[] = {
     {"Coordinators.withdrawLost", "withdrew", "withdraw", "the keys of lost servers"},
     {"cluster.end_era", "ended", "end", "the era of cluster {}"},
     {"Backups.setDestination", "set", "set", "the destination of backups to {}"},
+    {"Backups.setRecoveryKey", "set", "set", "the recovery secret"},
     {"Backups.removeDestination", "removed", "remove", "the destination of backups"},
     {"cluster.forget_key", "removed", "remove", "key {} from the register"},
     {"cluster.move_keys", "moved", "move", "the registered keys of {}"},
@@ -155,12 +156,12 @@ constexpr action_phrase action_phrases[] = {
     {"task.cancel", "cancelled", "cancel", "task {}"},
     {"session.create", "logged in", "log in", "as {}"},
     {"session.delete", "logged out", "log out", ""},
-    {"coordinator.backup", "backed up", "back up", "the coordinator"},
-    {"cluster.backup", "backed up", "back up", "the cluster"},
+    {"coordinator.backup", "fetched", "fetch", "a backup of the coordinator"},
+    {"cluster.backup", "fetched", "fetch", "a backup of the cluster"},
     {"cluster.restore", "restored", "restore", "the cluster from a backup on {}"},
     {"cluster.repeat", "repeated", "repeat", "a change of {} in a restore"},
     {"cluster.continue_alone", "let", "let", "node {} go on alone"},
-    {"coordinator.daily_backup", "made", "make", "the daily backup"},
+    {"coordinator.daily_backup", "began", "begin", "an automatic backup"},
     {"coordinator.backup_night", "reported", "report", "the outcome of the daily backup"},
     {"coordinator.backup_stored", "stored", "store", "a backup of the coordinator"},
     {"cluster.backup_stored", "stored", "store", "a backup of the cluster"},
@@ -309,6 +310,22 @@ std::string handover_predicate(const logged_change& c) {
   return giver.is_null() ? "" : "took the keys of " + spoken_value(giver) + " back from " + host;
 }
 
+/// Returns the outcome of a daily backup or a rehearsal, or an empty text if the record has none.
+std::string backup_predicate(const logged_change& c) {
+  const auto problem = spoken_value(c.member("problem").to, "");
+  if (const auto& passed = c.member("has_passed").to; passed.is_bool())
+    return with_remark(
+        predicate_of(c, true) + (passed == true ? ", which passed" : ", which failed"), problem);
+  const auto& stored = c.member("is_stored").to;
+  if (stored == false)
+    return with_remark("could not store the daily backup", problem);
+  if (stored == true)
+    return with_remark(std::string("stored the daily backup") +
+                           (problem.empty() ? "" : ", but a later step failed"),
+                       problem);
+  return "";
+}
+
 /// Returns an empty text if the action needs no words of its own.
 std::string special_predicate(const logged_change& c) {
   const auto action = c.short_action();
@@ -320,8 +337,13 @@ std::string special_predicate(const logged_change& c) {
     return with_remark(predicate_of(c, true), spoken_value(c.member("reason").to, ""));
   if (action == "Hosts.quarantine") {
     const auto predicate = quarantine_predicate(c);
-    return predicate.empty() ? "" : with_remark(predicate, spoken_value(c.member("reason").to, ""));
+    return with_remark(predicate.empty()
+                           ? "asked to change the quarantine of " + spoken_text(c.name())
+                           : predicate,
+                       spoken_value(c.member("reason").to, ""));
   }
+  if (action == "coordinator.backup_night" || action == "coordinator.rehearsed_backup")
+    return backup_predicate(c);
   if (action == "Hosts.giveKeys")
     return handover_predicate(c);
   if (action == "Hosts.rename" && !c.member("id").to.is_null())

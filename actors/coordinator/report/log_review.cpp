@@ -9,6 +9,23 @@ namespace custos::coordinator {
 
 namespace bj = boost::json;
 
+namespace {
+
+/// Returns the report's outcome for a successful access to a key, or null for any other action.
+const char* word_for_key_access(std::string_view action) {
+  constexpr std::array<std::pair<std::string_view, const char*>, 4> words{
+      {{"key.generate", "created"},
+       {"key.decrypt", "opened"},
+       {"key.opened-without-node", "opened from its TPM, as the host reports"},
+       {"key.recovery-key-shown", "recovery key shown, as the host reports"}}};
+  for (const auto& [known, word] : words)
+    if (known == action)
+      return word;
+  return nullptr;
+}
+
+} // namespace
+
 chain_review::chain_review(const audit::trail& chain, report_period period,
                            std::vector<crypto::certificate> anchors, log_findings& findings)
     : chain_(chain), node_(audit::node_of_log(chain.log)), period_(std::move(period)),
@@ -38,10 +55,9 @@ void chain_review::collect(const audit::logged_record& logged) {
   const auto& r = logged.record;
   if (audit::is_change(node_, r))
     findings_.changes.push_back(audit::change_of(node_, logged));
-  const bool creates = r.action == "key.generate";
-  if (node_.empty() || (!creates && r.action != "key.decrypt"))
+  const auto* const success = word_for_key_access(r.action);
+  if (node_.empty() || success == nullptr)
     return;
-  const auto* const success = creates ? "created" : "opened";
   auto& count = findings_.openings[{audit::key_id_in(r.detail), r.object, r.actor,
                                     r.outcome == "ok" ? success : "refused: " + r.outcome}];
   count.first = count.times++ == 0 ? logged.time : std::min(count.first, logged.time);

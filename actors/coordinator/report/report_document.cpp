@@ -214,8 +214,9 @@ bj::array report_limits() {
       "The names of volumes are reported by the hosts. A volume whose key does not come from "
       "Custos is not listed. A volume whose disk or header is missing is listed until it is "
       "unbound or its key is forgotten, because it can be restored.",
-      "A host that opens a key that it keeps in its own TPM, or that it has fetched before, "
-      "leaves no record.",
+      "A key that a host has opened from its own TPM is listed only if the host has reported "
+      "that, and with the time of its report. Uses of a key that a host has fetched leave no "
+      "record.",
       "The coordinator has verified the logs, including its own. For an independent check, run "
       "`custos audit verify --site` on another machine.",
       "A report reads the logs for at most " + std::to_string(report_reading_s_max) +

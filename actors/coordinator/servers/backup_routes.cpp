@@ -106,6 +106,13 @@ result<protocol::backup_night> read_backup_night(std::string_view body) {
   return out;
 }
 
+void note_backup_outcome(call& c, const char* member, bool has_worked, const std::string& problem) {
+  std::vector<audit::member_change> outcome{{member, nullptr, has_worked}};
+  if (!problem.empty())
+    outcome.push_back({"problem", nullptr, boost::json::string(problem)});
+  c.note_changes(std::move(outcome));
+}
+
 async<> record_backup_night(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto server, calling_coordinator(in, c.request.peer));
   c.about.actor = "root-on-" + server.name;
@@ -114,6 +121,7 @@ async<> record_backup_night(const rooms& in, call& c) {
   night.at = in.now();
   c.describe((night.is_stored ? "stored" : "not stored") +
              (night.problem.empty() ? "" : ": " + night.problem));
+  note_backup_outcome(c, "is_stored", night.is_stored, night.problem);
   if (night.is_stored)
     in.count_backup(true);
   const auto group = in.group->status().coordinators;
@@ -154,6 +162,7 @@ async<> record_rehearsal(const rooms& in, call& c) {
   done.by = c.principal;
   done.has_passed = done.has_passed && done.failed == 0 && done.problem.empty();
   c.describe(done.has_passed ? "passed" : "failed");
+  note_backup_outcome(c, "has_passed", done.has_passed, done.problem);
   co_return in.known->change_recovery([&done](auto& setting) { setting.last_rehearsal = done; });
 }
 

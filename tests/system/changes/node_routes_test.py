@@ -58,7 +58,7 @@ class NodeRoutes(SmallSite):
             "req", "-new", "-key", "/dev/stdin", "-subj", "/CN=ann", given=key)},
             "created a certificate for ann: key_id: ")
         self.check("POST /cluster/v1/backup", {}, {"recipient": openssl("pkey", "-pubout", given=key)},
-                   "backed up the cluster")
+                   "fetched a backup of the cluster")
         self.check("POST /cluster/v1/backup/receipts", {}, {}, "stored a backup")
         self.check("POST /cluster/v1/tokens", {}, {"life_s": 600, "url": "https://127.0.0.1"},
                    "created a join token for a node: token: ")

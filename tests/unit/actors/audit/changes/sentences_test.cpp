@@ -47,6 +47,31 @@ TEST(sentences, name_the_reason_of_a_rejection_and_who_is_overruled) {
             "ann approved web-1 (overruling bob; it gains lab)");
 }
 
+TEST(sentences, give_the_outcome_of_a_backup_and_of_a_rehearsal) {
+  const auto ended = [](const char* action, const char* member, bool value, const char* problem) {
+    record_details details;
+    details.add(member, nullptr, value);
+    if (problem != nullptr)
+      details.add("problem", nullptr, problem);
+    return recorded_change("", action, "", details.text());
+  };
+  const auto failed = ended("coordinator.backup_night", "is_stored", false, "disk full");
+  EXPECT_EQ(sentence_of(failed), "ann could not store the daily backup: disk full");
+  EXPECT_FALSE(is_routine(failed));
+  const auto stored = ended("coordinator.backup_night", "is_stored", true, nullptr);
+  EXPECT_EQ(sentence_of(stored), "ann stored the daily backup");
+  EXPECT_TRUE(is_routine(stored));
+  EXPECT_EQ(sentence_of(ended("coordinator.rehearsed_backup", "has_passed", false, nullptr)),
+            "ann rehearsed a restore, which failed");
+  EXPECT_EQ(sentence_of(recorded_change("", "coordinator.daily_backup", "", "for x")),
+            "ann began an automatic backup");
+}
+
+TEST(sentences, claim_no_quarantine_for_a_call_that_has_changed_nothing) {
+  EXPECT_EQ(sentence_of(recorded_change("", "custos:Hosts.quarantine", "prod/web-1", "task 2:")),
+            "ann asked to change the quarantine of web-1");
+}
+
 TEST(sentences, name_the_tpm_that_was_replaced) {
   const auto change = recorded_change(
       "", "custos:Hosts.replaceTpm", "prod/web-1",

@@ -101,4 +101,19 @@ TEST(report, names_a_changed_record_and_still_lists_the_later_ones) {
   EXPECT_EQ(findings.openings.at(of_first_host).times, 2U);
 }
 
+TEST(report, lists_a_key_that_a_host_has_opened_from_its_tpm) {
+  const audit::trail chain{"n1", {}, true};
+  log_findings findings;
+  chain_review review(chain, {}, {}, findings);
+  audit::chain_head head;
+  const std::string id(32, 'a');
+  auto line = audit::next_line({"web-1", "", "key.opened-without-node", "root", "ok",
+                                "reported by the host: at=2027-01-05T19:36:57Z key=" + id},
+                               1000, head);
+  line.pop_back();
+  EXPECT_TRUE(review.follow(line));
+  EXPECT_TRUE(findings.openings.contains(
+      {"", "root", "web-1", "opened from its TPM, as the host reports"}));
+}
+
 } // namespace custos::coordinator
