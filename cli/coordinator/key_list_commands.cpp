@@ -64,19 +64,30 @@ struct key_policy_arguments {
   bool yes = false;
 };
 
-/// Asks before keys lapse at once.
+/// Asks before keys lapse at once, and before lapsed keys work again. With 0 days, none lapses.
 result<void> confirm_lapses(session& s, std::int64_t days, bool yes) {
   CUSTOS_TRY(const auto all, s.ask("GET", with_cluster(s, administrators_path)));
-  const auto oldest = timestamp(runtime::system_clock_source()() - days * 24 * 3600);
+  const auto oldest =
+      days == 0 ? std::string() : timestamp(runtime::system_clock_source()() - days * 24 * 3600);
   std::vector<std::string> lapsing;
-  for (const auto& one : all.is_array() ? all.get_array() : bj::array())
-    for (const auto& item : json::array_of(json::object_in(one), "keys"))
-      if (const auto& key = json::object_in(item);
-          json::text_of(json::object_in(one), "name") != protocol::coordinator_owner &&
-          !json::is_true(key, "has_lapsed") &&
-          std::max(json::text_of(key, "since"), json::text_of(key, "last_used")) < oldest)
-        lapsing.push_back(json::text_of(json::object_in(one), "name") + " " +
-                          json::text_of(key_columns(key), "key"));
+  std::vector<std::string> returning;
+  for (const auto& one : all.is_array() ? all.get_array() : bj::array()) {
+    const auto owner = json::text_of(json::object_in(one), "name");
+    for (const auto& item : json::array_of(json::object_in(one), "keys")) {
+      const auto& key = json::object_in(item);
+      const bool will_lapse =
+          owner != protocol::coordinator_owner &&
+          std::max(json::text_of(key, "since"), json::text_of(key, "last_used")) < oldest;
+      if (will_lapse != json::is_true(key, "has_lapsed"))
+        (will_lapse ? lapsing : returning)
+            .push_back(owner + " " + json::text_of(key_columns(key), "key"));
+    }
+  }
+  if (!returning.empty()) {
+    s.warn("these keys have lapsed, and work again now: " + text::joined(returning) +
+           ". End one with `custos admin remove NAME --key-id KEY`");
+    CUSTOS_CHECK(confirm_at_terminal(s, yes, "Anyone who has one of them then gets in."));
+  }
   if (lapsing.empty())
     return {};
   s.warn("these keys lapse now: " + text::joined(lapsing));
@@ -106,8 +117,8 @@ result<bj::value> show_or_set_key_policy(session& s, const key_policy_arguments&
     change.requires_code = a.second_factor == "on";
   if (protocol::encode(change).empty())
     return s.ask("GET", with_cluster(s, key_policy_path));
-  if (a.lapse_days.value_or(0) != 0)
-    CUSTOS_CHECK(confirm_lapses(s, a.lapse_days.value_or(0), a.yes));
+  if (a.lapse_days)
+    CUSTOS_CHECK(confirm_lapses(s, *a.lapse_days, a.yes));
   if (change.requires_code.value_or(false))
     CUSTOS_CHECK(warn_of_keys_without_code(s));
   CUSTOS_TRY(auto policy, change_key_policy(s, change));

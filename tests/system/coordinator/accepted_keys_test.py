@@ -191,6 +191,9 @@ class Keys(KeySite):
         self.assertEqual(self.statuses(idle), REFUSED)
         self.assertTrue(self.keys_of("ann")[key_id(idle)]["has_lapsed"])
         self.assertEqual(self.statuses(self.add_person("ann", folder=self.folder / "new")), ALLOWED)
+        self.assertRegex(s.custos("admin", "policy", "--lapse-days", "0", check=False).stderr,
+                         f"work again now: ann {key_id(idle)[:12]}")
+        self.assertEqual(self.statuses(idle), ALLOWED)
 
 
 class SecondFactor(KeySite):
