@@ -163,7 +163,7 @@ status_line hosts_line(const protocol::overview& site, bool is_cut_off) {
     out.text = site.without_coordinator ? "unknown; none has attested to a server that answers"
                                         : "none yet";
   else if (is_cut_off)
-    out.text += ": NO HOST REACHES THE SITE";
+    out.text += ": NO JOINED HOST REACHES THE SITE";
   return out;
 }
 

@@ -51,7 +51,8 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "{subjects} has only {detail} % free"},
 
     {"no-hosts", severity::notice, passes, "Hosts", summed, "No host has joined yet."},
-    {"hosts-cut-off", severity::critical, fails, "Hosts", summed, "No host reaches the site."},
+    {"hosts-cut-off", severity::critical, fails, "Hosts", summed,
+     "No joined host reaches the site."},
     {"hosts-failed", severity::warning, fails, "Hosts", summed, "{hosts} cannot attest."},
     {"hosts-refused", severity::warning, fails, "Hosts", summed, "The nodes refuse {hosts}."},
     {"hosts-unconfigured", severity::warning, fails, "Hosts", summed,
