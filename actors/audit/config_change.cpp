@@ -81,6 +81,9 @@ bj::value short_value(std::string_view name, const bj::value* value) {
     return "(secret)";
   if (name == "reason" && value->is_string()) // A restore takes a quarantine's reason from here.
     return bj::string(text::printable(value->get_string(), shown_reason_bytes_max));
+  if (name == "ek_spki_sha256" && value->is_string() &&
+      text::is_lower_hex(value->get_string(), key_digest_digits))
+    return *value; // A restore quarantines the TPM with this digest.
   if (const auto* const text = value->if_string(); text != nullptr)
     return bj::string(short_text(*text));
   if (const auto* const list = value->if_array(); list != nullptr)

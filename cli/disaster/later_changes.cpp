@@ -3,6 +3,7 @@
 #include "actors/audit/changes/sentences.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
+#include "cli/disaster/repeated_quarantines.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/since.hpp"
 #include "messages/clock.hpp"
@@ -11,16 +12,6 @@
 namespace custos::cli {
 
 namespace {
-
-bool is_quarantine_object(const audit::logged_change& change) {
-  return change.object.starts_with("quarantines/");
-}
-
-bool begins_quarantine(const audit::logged_change& change) {
-  if (is_quarantine_object(change))
-    return change.action == "config.put";
-  return change.member("quarantined").to == true;
-}
 
 /// Returns what each change is about. A host may have been renamed, so it is found by its TPM.
 std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& changes,
@@ -43,12 +34,6 @@ std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& ch
   return out;
 }
 
-bool is_about_quarantine(const audit::logged_change& change) {
-  const auto& flag = change.member("quarantined");
-  // The erasure of an object is left out, because it may only have moved to another name.
-  return begins_quarantine(change) || (flag.from == true && flag.to == false);
-}
-
 /// Returns the subject and the time of each record that sets or clears the flag of a host.
 std::set<std::string> changed_flags(const std::vector<audit::logged_change>& changes,
                                     const std::vector<std::string>& subjects) {
@@ -59,46 +44,13 @@ std::set<std::string> changed_flags(const std::vector<audit::logged_change>& cha
   return out;
 }
 
-std::string new_text_in(const audit::logged_change& change, std::string_view member) {
-  const auto* const text = change.member(member).to.if_string();
-  return text == nullptr ? "" : std::string(*text);
-}
-
-/// Gives a host's quarantine the decision of the record that began it. The backup's own decision
-/// stays unless the record has a later one.
-result<void> repeat_decision(cluster::config_state& state, const std::string& host,
-                             const audit::logged_change& begun) {
-  const auto config = state.snapshot();
-  if (state.version() < cluster_version_boot_facts || !config->quarantines.contains(host))
-    return {};
-  auto quarantine = config->quarantines.at(host);
-  const auto* const since = begun.member("since").to.if_int64();
-  if (quarantine.since != 0 && (since == nullptr || *since == quarantine.since))
-    return {};
-  // The records are not verified, and a strange one must not stop the restore.
-  constexpr std::size_t text_bytes_max = 256;
-  const auto logged_at = std::max<std::int64_t>(unix_time_of(begun.time).value_or(1), 1);
-  const auto by = new_text_in(begun, "by");
-  quarantine.by = text::printable(by.empty() ? begun.who : by, text_bytes_max);
-  quarantine.since = since != nullptr ? std::clamp<std::int64_t>(*since, 1, logged_at) : logged_at;
-  quarantine.reason = text::printable(new_text_in(begun, "reason"), text_bytes_max);
-  return put_offline(state, host, quarantine);
-}
-
-/// Returns, by subject, the record with the decision of each quarantine that has not ended.
-std::map<std::string, std::size_t>
-deciding_records(const std::vector<audit::logged_change>& changes,
-                 const std::vector<std::string>& subjects) {
-  std::map<std::string, std::size_t> out;
-  for (std::size_t i = 0; i < changes.size(); ++i) {
-    if (!subjects[i].starts_with("hosts/") || !is_about_quarantine(changes[i]))
-      continue;
-    if (!begins_quarantine(changes[i]))
-      out.erase(subjects[i]);
-    else if (changes[i].member("since").to.is_int64() || !out.contains(subjects[i]))
-      out[subjects[i]] = i;
-  }
-  return out;
+/// Returns whether a later quarantine or revocation of the same subject makes a change irrelevant.
+bool is_superseded(const audit::logged_change& change, const audit::logged_change& last) {
+  if (&change == &last)
+    return false;
+  if (change.object.starts_with("key-revocations/"))
+    return last.action == "config.put";
+  return (is_about_quarantine(change) || is_quarantine_object(change)) && begins_quarantine(last);
 }
 
 bool is_removal_of_person(const audit::logged_change& change) {
@@ -168,14 +120,17 @@ result<bool> repeat_restriction(cluster::config_state& state, const audit::logge
   const auto name = subject.substr(subject.find('/') + 1);
   const bool has_objects = state.version() >= cluster_version_identities;
   const auto config = state.snapshot();
+  // An admission ends a removal, but must not end the quarantine of a host that was removed too.
+  const bool is_removal =
+      change.member(is_quarantine_object(change) ? "until_admission" : "removed").to == true;
   if (begins_quarantine(change) && config->hosts.contains(name)) {
     auto binding = config->hosts.find(name)->second;
     binding.quarantined = true;
-    binding.removed = change.member("removed").to == true && has_objects;
+    binding.removed = is_removal && has_objects;
     CUSTOS_CHECK(put_offline(state, name, binding));
     return true;
   }
-  if (begins_quarantine(change) && has_objects && change.member("removed").to != true &&
+  if (begins_quarantine(change) && has_objects && !is_removal &&
       !config->quarantines.contains(name)) {
     CUSTOS_CHECK(put_offline(state, name, host_quarantine{name}));
     return true;
@@ -208,11 +163,12 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
                                              const std::vector<audit::logged_change>& changes,
                                              const std::string& backup_created,
                                              const std::string& accounts_created) {
-  const auto subjects = subjects_of(changes, *state.snapshot());
+  auto subjects = subjects_of(changes, *state.snapshot());
   std::map<std::string, std::size_t> last;
   for (std::size_t i = 0; i < changes.size(); ++i)
     if (!subjects[i].starts_with("hosts/") || is_about_quarantine(changes[i]))
       last[subjects[i]] = i;
+  const auto quarantines = open_quarantines(changes, *state.snapshot(), subjects, last);
   const auto flags = changed_flags(changes, subjects);
   std::set<std::string> removed_keys;
   repeated_changes out;
@@ -257,7 +213,9 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     if (is_repeated)
       out.originals.emplace_back(change).object =
           change.object.starts_with("hosts/") ? subjects[i] : change.object;
-    if (is_repeated || change.time >= created)
+    const auto newest = last.find(subjects[i]);
+    const bool matters = newest == last.end() || !is_superseded(change, changes[newest->second]);
+    if (is_repeated || (change.time >= created && matters))
       (is_repeated ? out.repeated : out.lost)
           .push_back(change.time + " " + audit::sentence_of(change) +
                      (!is_repeated && change.time == created
@@ -266,8 +224,9 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     out.undoes_rekey =
         out.undoes_rekey || (change.action == "cluster.rekey" && change.time > backup_created);
   }
-  for (const auto& [subject, at] : deciding_records(changes, subjects))
-    CUSTOS_CHECK(repeat_decision(state, subject.substr(subject.find('/') + 1), changes[at]));
+  for (const auto& [subject, one] : quarantines)
+    CUSTOS_CHECK(complete_quarantine(state, subject.substr(subject.find('/') + 1),
+                                     changes[one.decision], one.tpms, out));
   return out;
 }
 

@@ -15,6 +15,7 @@ struct repeated_changes {
   std::vector<std::string> removed_users;
   std::vector<std::string> replaced_passwords; ///< The people who have accepted a later invitation.
   std::vector<withdrawal> withdrawals;
+  std::vector<std::string> without_tpm; ///< The hosts whose repeated quarantine may miss their TPM.
   bool undoes_rekey = false;
   bool ends_sign_in = false; ///< The sign-in provider was changed or removed after the backup.
 };

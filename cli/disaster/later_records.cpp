@@ -1,6 +1,7 @@
 #include "cli/disaster/later_records.hpp"
 
 #include "actors/audit/open_changes.hpp"
+#include "cli/disaster/forgotten_restrictions.hpp"
 #include "cli/warn.hpp"
 
 #include <filesystem>
@@ -15,6 +16,12 @@ namespace {
 /// orders those of one second. A quarantine then comes last.
 using change_position = std::tuple<std::int64_t, std::uint64_t, std::string, bool, std::string>;
 using ordered_changes = std::map<change_position, audit::logged_change>;
+
+struct collected_records {
+  ordered_changes later;
+  ordered_changes earlier; ///< Those about access, if the backup is of a restored site.
+  bool has_nodes = false;  ///< One of the records is of a kind that only nodes write.
+};
 
 /// Returns whether this is a coordinator's change of users, passwords, second factors, roles or the
 /// sign-in provider.
@@ -46,9 +53,17 @@ bool is_restricting_call(const audit::logged_change& change) {
          change.action == "custos:Hosts.quarantine" || change.action == "custos:Keys.revoke";
 }
 
+/// Returns whether this call changes what only the coordinator stores.
+bool is_inventory_call(std::string_view action) {
+  constexpr std::array calls{"custos:Backups.",       "custos:Clusters.create",
+                             "custos:Members.create", "custos:Members.update",
+                             "custos:Members.delete", "custos:JoinTokens.delete"};
+  return std::ranges::any_of(calls, [action](const char* one) { return action.starts_with(one); });
+}
+
 bool may_be_missing(const audit::logged_change& change, const backup::description& from,
                     const std::string& accounts_created) {
-  if (is_about_accounts(change.action))
+  if (is_about_accounts(change.action) || is_inventory_call(change.action))
     return change.time >= accounts_created;
   const bool is_later = change.time > from.created;
   if (is_restricting_call(change))
@@ -58,19 +73,18 @@ bool may_be_missing(const audit::logged_change& change, const backup::descriptio
   if (!change.is_configuration())
     return change.time >= from.created &&
            (change.action == "cluster.rekey" || change.action == "cluster.remove" ||
-            change.action == "custos:Backups.setRecoveryKey");
+            change.action == "cluster.revoke_token" || change.action == "cluster.forget_key" ||
+            change.action.starts_with("host."));
   const bool is_of_later_era = from.history && change.details.era > from.history->era.number;
   return is_later || is_of_later_era || change.details.revision > from.revision ||
          (change.details.revision == from.revision &&
           (change.object.starts_with("hosts/") || change.object.starts_with("quarantines/")));
 }
 
-/// Returns the number of records in the file. A collector may have put text before each. It sets
-/// `has_nodes` if one of them is of a kind that only nodes write.
+/// Returns the number of records in the file. A collector may have put text before each.
 std::size_t collect_later_changes(const std::filesystem::path& file,
                                   const backup::description& after,
-                                  const std::string& accounts_created, ordered_changes& out,
-                                  bool& has_nodes) {
+                                  const std::string& accounts_created, collected_records& out) {
   std::ifstream in(file, std::ios::binary);
   std::size_t records = 0;
   for (std::string line; std::getline(in, line);) {
@@ -80,16 +94,20 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
       continue;
     ++records;
     const auto& action = logged->record.action;
-    has_nodes = has_nodes || action.starts_with("config.") || action.starts_with("cluster.") ||
-                action.starts_with("attest.") || action.starts_with("key.");
+    out.has_nodes = out.has_nodes || action.starts_with("config.") ||
+                    action.starts_with("cluster.") || action.starts_with("attest.") ||
+                    action.starts_with("key.");
     const bool is_of_coordinator = is_about_accounts(action) || action.starts_with("custos:");
     const auto change = audit::change_of(is_of_coordinator ? "" : "node", *logged);
-    if ((logged->record.outcome == "ok" || logged->record.outcome == audit::unknown_outcome) &&
-        may_be_missing(change, after, accounts_created))
-      out.try_emplace({change.details.era, change.details.revision, change.time,
-                       change.member("quarantined").to == true,
-                       change.action + change.object + logged->record.detail},
-                      action == repeat_action ? original_of(change) : change);
+    if (logged->record.outcome != "ok" && logged->record.outcome != audit::unknown_outcome)
+      continue;
+    const bool is_later = may_be_missing(change, after, accounts_created);
+    if (is_later || (after.history && after.history->era.number > 0 && bears_on_access(change)))
+      (is_later ? out.later : out.earlier)
+          .try_emplace({change.details.era, change.details.revision, change.time,
+                        change.member("quarantined").to == true,
+                        change.action + change.object + logged->record.detail},
+                       action == repeat_action ? original_of(change) : change);
   }
   if (std::error_code unreadable; records == 0 && std::filesystem::file_size(file, unreadable) != 0)
     warn("no audit record could be read from " + file.string() +
@@ -97,41 +115,52 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
   return records;
 }
 
+/// Adds the restrictions that an earlier restore has lost to the later changes.
+void add_forgotten_restrictions(collected_records& found, forgotten_restrictions forgotten) {
+  for (const auto& [position, change] : found.earlier)
+    forgotten.follow(change);
+  for (const auto& one : found.earlier)
+    if (forgotten.needs(one.second))
+      found.later.insert(one);
+}
+
 } // namespace
 
 result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
                                                              const backup::description& after,
+                                                             const config_snapshot& backed_up,
                                                              const std::string& accounts_created) {
   const std::set<std::filesystem::path> compressed{".gz", ".xz", ".zst", ".bz2", ".zip"};
-  ordered_changes found;
-  bool has_nodes = false;
+  collected_records found;
   for (const auto& place : places) {
     std::error_code failed;
     std::size_t records = 0;
     if (!std::filesystem::is_directory(place, failed))
-      records = collect_later_changes(place, after, accounts_created, found, has_nodes);
+      records = collect_later_changes(place, after, accounts_created, found);
     else
       for (std::filesystem::recursive_directory_iterator at(place, failed), end;
            !failed && at != end; at.increment(failed)) {
         if (compressed.contains(at->path().extension()))
           return field_error(errc::malformed, at->path(), "it is compressed. Unpack it first");
         if (at->is_regular_file(failed))
-          records += collect_later_changes(at->path(), after, accounts_created, found, has_nodes);
+          records += collect_later_changes(at->path(), after, accounts_created, found);
       }
     if (failed || records == 0)
       return field_error(errc::not_found, place,
                          (failed ? failed.message() : "it has no audit record") +
                              ". Name a log, a folder of copies, or an export in JSON lines");
   }
-  if (!places.empty() && !has_nodes)
+  if (!places.empty() && !found.has_nodes)
     warn("--audit has no change that a node has recorded, so quarantines and revocations cannot be "
          "repeated. Add the nodes' logs, or the output of `custos audit export --site`.");
+  if (after.history)
+    add_forgotten_restrictions(found, {backed_up, after.history->era.number});
   std::set<std::string> tasks_at_nodes;
-  for (const auto& [position, change] : found)
+  for (const auto& [position, change] : found.later)
     if (change.is_configuration() && !change.details.task.empty())
       tasks_at_nodes.insert(change.details.task);
   std::vector<audit::logged_change> out;
-  for (auto& [position, change] : found)
+  for (auto& [position, change] : found.later)
     if (!is_restricting_call(change) || change.is_unconfirmed ||
         !tasks_at_nodes.contains(change.details.task))
       out.push_back(std::move(change));

@@ -4,6 +4,7 @@
 #include "actors/audit/changes/logged_change.hpp"
 #include "cluster/backup/file.hpp"
 #include "cluster/store/start_note.hpp"
+#include "messages/config.hpp"
 
 namespace custos::cli {
 
@@ -11,6 +12,7 @@ namespace custos::cli {
 /// a folder of such files. Warns of each file without a record, and fails for a place without any.
 result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
                                                              const backup::description& after,
+                                                             const config_snapshot& backed_up,
                                                              const std::string& accounts_created);
 
 /// Returns the records that a restore into this era writes for the changes that it has repeated.

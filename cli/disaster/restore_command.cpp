@@ -160,6 +160,10 @@ void describe_restore(const session& s, const restore_plan& plan, bool has_audit
     s.say("Repeated: " + text::printable(sentence));
   for (const auto& sentence : plan.later.lost)
     s.say("Lost: " + text::printable(sentence));
+  for (const auto& host : plan.later.without_tpm)
+    warn("The records do not identify the TPM of " + text::printable(host) +
+         ", so its quarantine may cover only that name. If that machine had keys, end them with "
+         "`custos key revoke`.");
   warn(std::string(has_audit ? "Any other changes" : "All changes") + " after " +
        plan.accounts_created + (is_repeated ? " and before that restore" : "") +
        " are lost, including quarantines, revocations and removed administrators. Hosts that "

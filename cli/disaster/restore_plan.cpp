@@ -103,8 +103,9 @@ result<restore_plan> plan_restore(const site_restore_arguments& a) {
   const auto site_keys = out.cluster.keys;
   if (a.is_trial)
     CUSTOS_CHECK(make_trial(out));
-  CUSTOS_TRY(const auto changes, read_later_changes(a.audit, out.about, out.accounts_created));
   const auto backed_up = state.snapshot();
+  CUSTOS_TRY(const auto changes,
+             read_later_changes(a.audit, out.about, *backed_up, out.accounts_created));
   CUSTOS_TRY(out.later,
              repeat_restrictions(state, changes, out.about.created, out.accounts_created));
   if (out.accounts_created < out.about.created)
