@@ -1,5 +1,6 @@
 #include "cli/disaster/forgotten_restrictions.hpp"
 
+#include "cli/disaster/repeated_quarantines.hpp"
 #include "cli/since.hpp"
 #include "messages/host_identity.hpp"
 
@@ -11,10 +12,6 @@ namespace {
 
 bool is_record_of_host(const audit::logged_change& change) {
   return change.object.starts_with("hosts/") || change.object.starts_with("quarantines/");
-}
-
-std::string restricted_subject(const audit::logged_change& change) {
-  return is_record_of_host(change) ? "hosts/" + change.name() : change.object;
 }
 
 /// Returns whether a record of withdrawn certificates has more than the backup's `known` ones.
@@ -30,6 +27,41 @@ bool withdraws_more(const audit::logged_change& change, const withdrawal& known)
   return false;
 }
 
+/// Returns whether the record takes an access away that the backup still gives.
+bool is_missing_in(const config_snapshot& backup, const audit::logged_change& change,
+                   const std::string& subject) {
+  const auto name = subject.substr(subject.find('/') + 1);
+  const bool is_put = change.action == "config.put";
+  if (is_record_of_host(change))
+    return begins_quarantine(change) && exclusion_of(backup, name) == host_exclusion::none;
+  if (change.object.starts_with("key-revocations/"))
+    return is_put && !backup.key_revocations.contains(name);
+  const auto found = backup.withdrawals.find(name);
+  const auto known = found == backup.withdrawals.end() ? withdrawal{name} : found->second;
+  if (change.object.starts_with("withdrawals/"))
+    return is_put && withdraws_more(change, known);
+  // A removal sets the generation to its time, a moment before the record is written.
+  return !is_put && backup.principals.contains(name) &&
+         known.generation < unix_time_of(change.time).value_or(0) - 1;
+}
+
+/// Whether the last record about a host, a key or a person is a missing restriction.
+struct subject_state {
+  bool is_open = false;
+  bool was_open = false; ///< This held before the last record.
+  const audit::logged_change* last = nullptr;
+
+  /// The records of one second are ordered so that a quarantine comes last. Together with the end
+  /// of one, it leaves the host as it was, whichever came first.
+  void follow(const audit::logged_change& change, bool is_missing) {
+    const bool cancels = last != nullptr && last->time == change.time &&
+                         last->object == change.object && last->member("quarantined").to == false &&
+                         change.member("quarantined").to == true;
+    was_open = std::exchange(is_open, cancels ? was_open : is_missing);
+    last = &change;
+  }
+};
+
 } // namespace
 
 bool bears_on_access(const audit::logged_change& change) {
@@ -38,40 +70,25 @@ bool bears_on_access(const audit::logged_change& change) {
           change.object.starts_with("principals/") || change.object.starts_with("withdrawals/"));
 }
 
-bool forgotten_restrictions::is_missing(const audit::logged_change& change) const {
-  const auto name = change.name();
-  const bool is_put = change.action == "config.put";
-  if (change.details.era >= era_)
-    return false;
-  if (is_record_of_host(change))
-    return is_put && change.member("quarantined").to != false &&
-           exclusion_of(backup_, name) == host_exclusion::none;
-  if (change.object.starts_with("key-revocations/"))
-    return is_put && !backup_.key_revocations.contains(name);
-  const auto found = backup_.withdrawals.find(name);
-  const auto known = found == backup_.withdrawals.end() ? withdrawal{name} : found->second;
-  if (change.object.starts_with("withdrawals/"))
-    return is_put && withdraws_more(change, known);
-  // A removal sets the generation to its time.
-  return !is_put && backup_.principals.contains(name) &&
-         known.generation < unix_time_of(change.time).value_or(0) - 1;
-}
-
-void forgotten_restrictions::follow(const audit::logged_change& change) {
-  if (change.object.starts_with("hosts/") && change.member("quarantined").to.is_null())
-    return; // A quarantine outlasts the other changes of a binding.
-  if (is_missing(change))
-    open_.insert(restricted_subject(change));
-  else
-    open_.erase(restricted_subject(change));
-}
-
-bool forgotten_restrictions::needs(const audit::logged_change& change) const {
+std::vector<bool> forgotten_restrictions(const std::vector<audit::logged_change>& changes,
+                                         const config_snapshot& backup, std::int64_t era) {
+  const auto subjects = subjects_of(changes, backup);
+  std::vector<bool> out(changes.size());
+  std::map<std::string, subject_state> states;
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const auto& change = changes[i];
+    // A quarantine outlasts the other changes of a binding.
+    if (!bears_on_access(change) ||
+        (change.object.starts_with("hosts/") && !is_about_quarantine(change)))
+      continue;
+    out[i] = change.details.era < era && is_missing_in(backup, change, subjects[i]);
+    states[subjects[i]].follow(change, out[i]);
+  }
   // Nothing ends a withdrawal, and the other records of a host name its TPM.
-  if (change.object.starts_with("withdrawals/"))
-    return is_missing(change);
-  return open_.contains(restricted_subject(change)) &&
-         (is_record_of_host(change) || is_missing(change));
+  for (std::size_t i = 0; i < changes.size(); ++i)
+    if (!changes[i].object.starts_with("withdrawals/"))
+      out[i] = states[subjects[i]].is_open && (out[i] || is_record_of_host(changes[i]));
+  return out;
 }
 
 } // namespace custos::cli

@@ -13,27 +13,6 @@ namespace custos::cli {
 
 namespace {
 
-/// Returns what each change is about. A host may have been renamed, so it is found by its TPM.
-std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& changes,
-                                     const config_snapshot& config) {
-  constexpr std::size_t logged_digits = 32; // Records shorten the digest.
-  std::map<std::string, std::string> by_tpm;
-  for (const auto& [name, binding] : config.hosts)
-    by_tpm[crypto::hex(binding.ek_spki_sha256).substr(0, logged_digits)] = "hosts/" + name;
-  std::map<std::string, std::string> renamed;
-  std::vector<std::string> out;
-  for (const auto& change : changes) {
-    const auto* const tpm = change.member("ek_spki_sha256").to.if_string();
-    if (tpm != nullptr && change.object.starts_with("hosts/")) {
-      const auto known = by_tpm.find(std::string(*tpm).substr(0, logged_digits));
-      renamed[change.object] = known == by_tpm.end() ? change.object : known->second;
-    }
-    const auto object = is_quarantine_object(change) ? "hosts/" + change.name() : change.object;
-    out.push_back(renamed.try_emplace(object, object).first->second);
-  }
-  return out;
-}
-
 /// Returns the subject and the time of each record that sets or clears the flag of a host.
 std::set<std::string> changed_flags(const std::vector<audit::logged_change>& changes,
                                     const std::vector<std::string>& subjects) {
@@ -50,7 +29,9 @@ bool is_superseded(const audit::logged_change& change, const audit::logged_chang
     return false;
   if (change.object.starts_with("key-revocations/"))
     return last.action == "config.put";
-  return (is_about_quarantine(change) || is_quarantine_object(change)) && begins_quarantine(last);
+  const bool is_order_unknown = change.object == last.object && change.time == last.time;
+  return (is_about_quarantine(change) || is_quarantine_object(change)) && begins_quarantine(last) &&
+         !is_order_unknown;
 }
 
 bool is_removal_of_person(const audit::logged_change& change) {

@@ -2,6 +2,7 @@
 
 #include "actors/audit/open_changes.hpp"
 #include "cli/disaster/forgotten_restrictions.hpp"
+#include "cli/disaster/repeated_quarantines.hpp"
 #include "cli/warn.hpp"
 
 #include <filesystem>
@@ -15,12 +16,16 @@ namespace {
 /// This merges the copies of a record. Changes to hosts do not raise the revision, and nothing
 /// orders those of one second. A quarantine then comes last.
 using change_position = std::tuple<std::int64_t, std::uint64_t, std::string, bool, std::string>;
-using ordered_changes = std::map<change_position, audit::logged_change>;
+
+struct found_change {
+  audit::logged_change change;
+  bool is_later = false; ///< Otherwise it is older than the backup, and about access.
+};
+using ordered_changes = std::map<change_position, found_change>;
 
 struct collected_records {
-  ordered_changes later;
-  ordered_changes earlier; ///< Those about access, if the backup is of a restored site.
-  bool has_nodes = false;  ///< One of the records is of a kind that only nodes write.
+  ordered_changes changes;
+  bool has_nodes = false; ///< One of the records is of a kind that only nodes write.
 };
 
 /// Returns whether this is a coordinator's change of users, passwords, second factors, roles or the
@@ -75,8 +80,10 @@ bool may_be_missing(const audit::logged_change& change, const backup::descriptio
            (change.action == "cluster.rekey" || change.action == "cluster.remove" ||
             change.action == "cluster.revoke_token" || change.action == "cluster.forget_key" ||
             change.action.starts_with("host."));
-  const bool is_of_later_era = from.history && change.details.era > from.history->era.number;
-  return is_later || is_of_later_era || change.details.revision > from.revision ||
+  // Revisions count within an era.
+  if (from.history && change.details.era != from.history->era.number)
+    return is_later || change.details.era > from.history->era.number;
+  return is_later || change.details.revision > from.revision ||
          (change.details.revision == from.revision &&
           (change.object.starts_with("hosts/") || change.object.starts_with("quarantines/")));
 }
@@ -103,11 +110,11 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
       continue;
     const bool is_later = may_be_missing(change, after, accounts_created);
     if (is_later || (after.history && after.history->era.number > 0 && bears_on_access(change)))
-      (is_later ? out.later : out.earlier)
-          .try_emplace({change.details.era, change.details.revision, change.time,
-                        change.member("quarantined").to == true,
-                        change.action + change.object + logged->record.detail},
-                       action == repeat_action ? original_of(change) : change);
+      out.changes.try_emplace(
+          {change.details.era, change.details.revision, change.time,
+           change.member("quarantined").to == true,
+           change.action + change.object + logged->record.detail},
+          found_change{action == repeat_action ? original_of(change) : change, is_later});
   }
   if (std::error_code unreadable; records == 0 && std::filesystem::file_size(file, unreadable) != 0)
     warn("no audit record could be read from " + file.string() +
@@ -115,13 +122,23 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
   return records;
 }
 
-/// Adds the restrictions that an earlier restore has lost to the later changes.
-void add_forgotten_restrictions(collected_records& found, forgotten_restrictions forgotten) {
-  for (const auto& [position, change] : found.earlier)
-    forgotten.follow(change);
-  for (const auto& one : found.earlier)
-    if (forgotten.needs(one.second))
-      found.later.insert(one);
+/// Returns the records that the backup may lack, and the restrictions that an earlier restore lost.
+std::vector<audit::logged_change> missing_changes(ordered_changes found,
+                                                  const backup::description& from,
+                                                  const config_snapshot& backed_up) {
+  std::vector<audit::logged_change> all;
+  for (auto& [position, one] : found)
+    all.push_back(std::move(one.change));
+  mark_reused_names(all, backed_up);
+  const auto is_forgotten =
+      forgotten_restrictions(all, backed_up, from.history ? from.history->era.number : 0);
+  std::vector<audit::logged_change> out;
+  for (std::size_t i = 0; const auto& [position, one] : found) {
+    if (one.is_later || is_forgotten[i])
+      out.push_back(std::move(all[i]));
+    ++i;
+  }
+  return out;
 }
 
 } // namespace
@@ -153,17 +170,15 @@ result<std::vector<audit::logged_change>> read_later_changes(const std::vector<s
   if (!places.empty() && !found.has_nodes)
     warn("--audit has no change that a node has recorded, so quarantines and revocations cannot be "
          "repeated. Add the nodes' logs, or the output of `custos audit export --site`.");
-  if (after.history)
-    add_forgotten_restrictions(found, {backed_up, after.history->era.number});
+  auto out = missing_changes(std::move(found.changes), after, backed_up);
   std::set<std::string> tasks_at_nodes;
-  for (const auto& [position, change] : found.later)
+  for (const auto& change : out)
     if (change.is_configuration() && !change.details.task.empty())
       tasks_at_nodes.insert(change.details.task);
-  std::vector<audit::logged_change> out;
-  for (auto& [position, change] : found.later)
-    if (!is_restricting_call(change) || change.is_unconfirmed ||
-        !tasks_at_nodes.contains(change.details.task))
-      out.push_back(std::move(change));
+  std::erase_if(out, [&tasks_at_nodes](const audit::logged_change& change) {
+    return is_restricting_call(change) && !change.is_unconfirmed &&
+           tasks_at_nodes.contains(change.details.task);
+  });
   return out;
 }
 

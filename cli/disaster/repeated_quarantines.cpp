@@ -8,6 +8,8 @@ namespace custos::cli {
 
 namespace {
 
+constexpr std::size_t logged_digits = 32; ///< Earlier releases shortened the digest of a TPM.
+
 std::string new_text_in(const audit::logged_change& change, std::string_view member) {
   const auto* const text = change.member(member).to.if_string();
   return text == nullptr ? "" : std::string(*text);
@@ -99,6 +101,54 @@ bool is_about_quarantine(const audit::logged_change& change) {
   const auto& flag = change.member("quarantined");
   // The erasure of an object is left out, because it may only have moved to another name.
   return begins_quarantine(change) || (flag.from == true && flag.to == false);
+}
+
+std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& changes,
+                                     const config_snapshot& config) {
+  std::map<std::string, std::string> by_tpm;
+  for (const auto& [name, binding] : config.hosts)
+    by_tpm[crypto::hex(binding.ek_spki_sha256).substr(0, logged_digits)] = "hosts/" + name;
+  std::map<std::string, std::string> renamed;
+  std::vector<std::string> out;
+  for (const auto& change : changes) {
+    const auto* const tpm = change.member("ek_spki_sha256").to.if_string();
+    if (tpm != nullptr && change.object.starts_with("hosts/")) {
+      const auto known = by_tpm.find(std::string(*tpm).substr(0, logged_digits));
+      renamed[change.object] = known == by_tpm.end() ? change.object : known->second;
+    }
+    const auto object = is_quarantine_object(change) ? "hosts/" + change.name() : change.object;
+    out.push_back(renamed.try_emplace(object, object).first->second);
+  }
+  return out;
+}
+
+void mark_reused_names(std::vector<audit::logged_change>& changes, const config_snapshot& config) {
+  struct name_history {
+    std::string tpm, shut_out_tpm, shut_out_at, forgotten_at;
+  };
+  std::map<std::string, name_history> names;
+  for (auto& change : changes) {
+    if (!change.object.starts_with("hosts/"))
+      continue;
+    auto& past = names[change.object];
+    const auto tpm = new_text_in(change, "ek_spki_sha256").substr(0, logged_digits);
+    if (!tpm.empty())
+      past.tpm = tpm;
+    if (change.action == "config.erase")
+      past.forgotten_at = change.time;
+    if (begins_quarantine(change)) {
+      past.shut_out_at = change.time;
+      past.shut_out_tpm = change.member("removed").to == true ? "" : past.tpm;
+    }
+    const auto bound = config.hosts.find(change.name());
+    if (tpm.empty() || past.shut_out_at.empty() || past.forgotten_at < past.shut_out_at ||
+        tpm == past.shut_out_tpm || bound == config.hosts.end() ||
+        !crypto::hex(bound->second.ek_spki_sha256).starts_with(tpm))
+      continue;
+    for (auto& one : change.details.members)
+      if (one.member == "quarantined" && one.to == false)
+        one.from = true;
+  }
 }
 
 std::map<std::string, open_quarantine>

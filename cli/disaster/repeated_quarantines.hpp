@@ -14,6 +14,14 @@ bool begins_quarantine(const audit::logged_change& change);
 /// Returns whether the record begins or ends a quarantine.
 bool is_about_quarantine(const audit::logged_change& change);
 
+/// Returns what each change is about. A host may have been renamed, so it is found by its TPM.
+std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& changes,
+                                     const config_snapshot& config);
+
+/// Marks the record that binds a forgotten name to the TPM that it has in `config` as the end of a
+/// quarantine. An earlier removal, or the quarantine of another TPM, then spares that host.
+void mark_reused_names(std::vector<audit::logged_change>& changes, const config_snapshot& config);
+
 /// What the records show of a quarantine that has not ended.
 struct open_quarantine {
   std::size_t decision = 0; ///< The index of the record with the reason.

@@ -1,67 +1,139 @@
 #include "cli/disaster/later_records.hpp"
 
 #include "adapters/files/files.hpp"
+#include "cli/disaster/later_changes.hpp"
+#include "cluster/config/common_version.hpp"
+#include "messages/clock.hpp"
 
 #include <fstream>
 #include <gmock/gmock.h>
 
 namespace custos::cli::later_records_tests {
 
-TEST(later_records, include_approvals_and_the_inventory_but_nothing_that_the_backup_has) {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+constexpr std::int64_t backup_time = 100'000;
+
+/// The backup is of era 1, and has the host h with TPM 1. Each record is a second after the last.
+class later_records_test : public testing::Test {
+protected:
+  later_records_test() {
+    EXPECT_TRUE(folder.make(testing::TempDir() + "custos-later-records"));
+    EXPECT_TRUE(apply_offline(state, cluster::raise_to(cluster::cluster_version_newest)));
+    EXPECT_TRUE(put_offline(state, "h", host_binding{"h", bytes(32, 1)}));
+    from.created = timestamp(backup_time);
+    from.revision = 10;
+    from.history.emplace().era.number = 1;
+  }
+
+  void write(const char* action, const std::string& object,
+             std::vector<audit::member_change> members = {}) {
+    const audit::config_change change{
+        .revision = revision, .members = std::move(members), .era = era};
+    std::ofstream(folder.path() / "log", std::ios::app) << audit::next_line(
+        {"ann", "", action, object, "ok", audit::detail_of(change)}, ++now, head);
+  }
+
+  void bind(const std::string& host, std::uint8_t tpm) {
+    write("config.put", "hosts/" + host,
+          audit::difference("", cluster::write_object(host_binding{host, bytes(32, tpm)})));
+  }
+
+  void quarantine(const std::string& host, bool is_on) {
+    write("config.put", "hosts/" + host, {{"quarantined", !is_on, is_on}});
+  }
+
+  repeated_changes restore() {
+    const auto changes =
+        read_later_changes({folder.path() / "log"}, from, *state.snapshot(), from.created).value();
+    auto restored = state;
+    return repeat_restrictions(restored, changes, from.created).value();
+  }
+
   files::temporary_folder folder;
-  ASSERT_TRUE(folder.make(testing::TempDir() + "custos-later-records"));
-  const auto file = folder.path() / "log";
-  constexpr std::int64_t day = 86400;
-  audit::chain_head head;
-  std::ofstream log(file);
-  for (const std::int64_t time : {day, 3 * day})
-    for (const char* const action : {"host.withdraw", "custos:JoinTokens.delete",
-                                     "custos:Backups.setDestination", "cluster.backup"})
-      log << audit::next_line({"ann", "", action, "x", "ok", ""}, time, head);
-  log.close();
+  cluster::config_state state;
   backup::description from;
-  from.created = "1970-01-03T00:00:00Z";
-  std::vector<std::string> actions;
-  const auto changes = read_later_changes({file}, from, {}, from.created).value();
-  for (const auto& one : changes)
-    actions.push_back(one.action);
-  EXPECT_THAT(actions, testing::UnorderedElementsAre("host.withdraw", "custos:JoinTokens.delete",
-                                                     "custos:Backups.setDestination"));
+  audit::chain_head head;
+  std::int64_t era = 0, now = 1000;
+  std::uint64_t revision = 5;
+};
+
+} // namespace
+
+TEST_F(later_records_test, list_approvals_and_the_inventory_but_nothing_that_the_backup_has) {
+  for (const std::int64_t time : {now, backup_time}) {
+    now = time;
+    for (const char* const action : {"host.withdraw", "custos:JoinTokens.delete", "cluster.backup"})
+      write(action, "x");
+  }
+  EXPECT_THAT(restore().lost, testing::UnorderedElementsAre(HasSubstr("withdrew an approval"),
+                                                            HasSubstr("revoked token")));
 }
 
-TEST(later_records, include_the_restrictions_that_an_earlier_restore_has_lost) {
-  files::temporary_folder folder;
-  ASSERT_TRUE(folder.make(testing::TempDir() + "custos-later-records"));
-  const auto file = folder.path() / "log";
-  audit::chain_head head;
-  std::ofstream log(file);
-  std::uint64_t revision = 0;
-  const auto write = [&](std::int64_t era, const char* action, const char* object,
-                         std::vector<audit::member_change> members = {}) {
-    const audit::config_change change{
-        .revision = ++revision, .members = std::move(members), .era = era};
-    log << audit::next_line({"ann", "", action, object, "ok", audit::detail_of(change)}, 1000,
-                            head);
-  };
-  for (const char* const host : {"hosts/stolen", "hosts/found"})
-    write(0, "config.put", host, {{"quarantined", false, true}});
-  for (const char* const key : {"key-revocations/sold", "key-revocations/back"})
-    write(0, "config.put", key);
-  write(0, "config.put", "withdrawals/gone", {{"generation", nullptr, 1000}});
-  write(0, "config.put", "key-providers/disk");
-  write(1, "config.put", "hosts/found", {{"quarantined", true, false}});
-  write(1, "config.erase", "key-revocations/back");
-  log.close();
-  backup::description from;
-  from.created = "1970-01-03T00:00:00Z";
-  from.revision = revision + 1;
-  from.history.emplace().era.number = 1;
-  const auto changes = read_later_changes({file}, from, {}, from.created).value();
-  std::vector<std::string> objects;
-  for (const auto& one : changes)
-    objects.push_back(one.object);
-  EXPECT_THAT(objects,
-              testing::ElementsAre("hosts/stolen", "key-revocations/sold", "withdrawals/gone"));
+TEST_F(later_records_test, repeat_the_restrictions_that_an_earlier_restore_has_lost) {
+  quarantine("h", true);
+  quarantine("found", true);
+  write("config.put", "key-revocations/" + std::string(32, 'a'));
+  write("config.put", "key-revocations/" + std::string(32, 'b'));
+  write("config.put", "withdrawals/gone", {{"generation", nullptr, 1000}});
+  write("config.put", "key-providers/disk");
+  era = 1;
+  quarantine("found", false);
+  write("config.erase", "key-revocations/" + std::string(32, 'b'));
+  const auto done = restore();
+  EXPECT_THAT(done.repeated, ElementsAre(HasSubstr("put h in quarantine"), HasSubstr("key aaaa"),
+                                         HasSubstr("certificates of gone")));
+  EXPECT_THAT(done.lost, IsEmpty());
+}
+
+TEST_F(later_records_test, follow_a_lost_quarantine_through_a_rename_until_it_ends) {
+  bind("former", 1);
+  quarantine("former", true);
+  era = 1;
+  write("config.erase", "hosts/former");
+  bind("h", 1);
+  EXPECT_THAT(restore().repeated, ElementsAre(HasSubstr("in quarantine")));
+  quarantine("h", false);
+  EXPECT_THAT(restore().repeated, IsEmpty());
+}
+
+TEST_F(later_records_test, keep_a_lost_quarantine_although_its_tpm_has_joined_again) {
+  bind("h", 1);
+  quarantine("h", true);
+  era = 1;
+  write("config.erase", "hosts/h");
+  bind("h", 1);
+  EXPECT_THAT(restore().repeated, ElementsAre(HasSubstr("put h in quarantine")));
+}
+
+TEST_F(later_records_test, spare_a_new_host_with_the_name_of_a_removed_one) {
+  for (const std::int64_t number : {0, 1}) {
+    era = number;
+    revision = from.revision;
+    bind("h", 2);
+    write("config.put", "hosts/h", {{"quarantined", false, true}, {"removed", nullptr, true}});
+    write("config.erase", "hosts/h");
+    bind("h", 1);
+    EXPECT_THAT(restore().repeated, IsEmpty());
+  }
+}
+
+TEST_F(later_records_test, spare_a_host_whose_old_quarantine_ended_in_the_same_second) {
+  quarantine("h", true);
+  --now;
+  quarantine("h", false);
+  EXPECT_THAT(restore().repeated, IsEmpty());
+}
+
+TEST_F(later_records_test, do_not_compare_the_revisions_of_two_eras) {
+  ASSERT_TRUE(put_offline(state, "cat", withdrawal{"cat", 2000}));
+  revision = from.revision + 1;
+  write("config.put", "withdrawals/cat", {{"generation", nullptr, 1000}});
+  EXPECT_THAT(restore().repeated, IsEmpty());
 }
 
 } // namespace custos::cli::later_records_tests
