@@ -45,23 +45,6 @@ bool is_missing_in(const config_snapshot& backup, const audit::logged_change& ch
          known.generation < unix_time_of(change.time).value_or(0) - 1;
 }
 
-/// Whether the last record about a host, a key or a person is a missing restriction.
-struct subject_state {
-  bool is_open = false;
-  bool was_open = false; ///< This held before the last record.
-  const audit::logged_change* last = nullptr;
-
-  /// The records of one second are ordered so that a quarantine comes last. Together with the end
-  /// of one, it leaves the host as it was, whichever came first.
-  void follow(const audit::logged_change& change, bool is_missing) {
-    const bool cancels = last != nullptr && last->time == change.time &&
-                         last->object == change.object && last->member("quarantined").to == false &&
-                         change.member("quarantined").to == true;
-    was_open = std::exchange(is_open, cancels ? was_open : is_missing);
-    last = &change;
-  }
-};
-
 } // namespace
 
 bool bears_on_access(const audit::logged_change& change) {
@@ -74,7 +57,7 @@ std::vector<bool> forgotten_restrictions(const std::vector<audit::logged_change>
                                          const config_snapshot& backup, std::int64_t era) {
   const auto subjects = subjects_of(changes, backup);
   std::vector<bool> out(changes.size());
-  std::map<std::string, subject_state> states;
+  std::map<std::string, bool> is_open; // Whether a subject's last record is a missing restriction.
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const auto& change = changes[i];
     // A quarantine outlasts the other changes of a binding.
@@ -82,12 +65,12 @@ std::vector<bool> forgotten_restrictions(const std::vector<audit::logged_change>
         (change.object.starts_with("hosts/") && !is_about_quarantine(change)))
       continue;
     out[i] = change.details.era < era && is_missing_in(backup, change, subjects[i]);
-    states[subjects[i]].follow(change, out[i]);
+    is_open[subjects[i]] = out[i];
   }
   // Nothing ends a withdrawal, and the other records of a host name its TPM.
   for (std::size_t i = 0; i < changes.size(); ++i)
     if (!changes[i].object.starts_with("withdrawals/"))
-      out[i] = states[subjects[i]].is_open && (out[i] || is_record_of_host(changes[i]));
+      out[i] = is_open[subjects[i]] && (out[i] || is_record_of_host(changes[i]));
   return out;
 }
 

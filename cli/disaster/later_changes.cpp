@@ -29,9 +29,7 @@ bool is_superseded(const audit::logged_change& change, const audit::logged_chang
     return false;
   if (change.object.starts_with("key-revocations/"))
     return last.action == "config.put";
-  const bool is_order_unknown = change.object == last.object && change.time == last.time;
-  return (is_about_quarantine(change) || is_quarantine_object(change)) && begins_quarantine(last) &&
-         !is_order_unknown;
+  return (is_about_quarantine(change) || is_quarantine_object(change)) && begins_quarantine(last);
 }
 
 bool is_removal_of_person(const audit::logged_change& change) {

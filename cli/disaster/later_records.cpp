@@ -2,6 +2,7 @@
 
 #include "actors/audit/open_changes.hpp"
 #include "cli/disaster/forgotten_restrictions.hpp"
+#include "cli/disaster/record_order.hpp"
 #include "cli/disaster/repeated_quarantines.hpp"
 #include "cli/warn.hpp"
 
@@ -13,18 +14,14 @@ namespace custos::cli {
 
 namespace {
 
-/// This merges the copies of a record. Changes to hosts do not raise the revision, and nothing
-/// orders those of one second. A quarantine then comes last.
+/// This merges the copies of a record. If nothing else orders the changes of one second, a
+/// quarantine comes last.
 using change_position = std::tuple<std::int64_t, std::uint64_t, std::string, bool, std::string>;
-
-struct found_change {
-  audit::logged_change change;
-  bool is_later = false; ///< Otherwise it is older than the backup, and about access.
-};
 using ordered_changes = std::map<change_position, found_change>;
 
 struct collected_records {
   ordered_changes changes;
+  log_numbers logs;
   bool has_nodes = false; ///< One of the records is of a kind that only nodes write.
 };
 
@@ -96,10 +93,12 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
   std::size_t records = 0;
   for (std::string line; std::getline(in, line);) {
     line.erase(line.rfind('}') + 1);
-    const auto logged = audit::record_of(line.substr(std::min(line.find('{'), line.size())));
+    line.erase(0, line.find('{'));
+    const auto logged = audit::record_of(line);
     if (!logged)
       continue;
     ++records;
+    const auto log = out.logs.of(line);
     const auto& action = logged->record.action;
     out.has_nodes = out.has_nodes || action.starts_with("config.") ||
                     action.starts_with("cluster.") || action.starts_with("attest.") ||
@@ -110,11 +109,11 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
       continue;
     const bool is_later = may_be_missing(change, after, accounts_created);
     if (is_later || (after.history && after.history->era.number > 0 && bears_on_access(change)))
-      out.changes.try_emplace(
-          {change.details.era, change.details.revision, change.time,
-           change.member("quarantined").to == true,
-           change.action + change.object + logged->record.detail},
-          found_change{action == repeat_action ? original_of(change) : change, is_later});
+      out.changes.try_emplace({change.details.era, change.details.revision, change.time,
+                               change.member("quarantined").to == true,
+                               change.action + change.object + logged->record.detail},
+                              found_change{action == repeat_action ? original_of(change) : change,
+                                           is_later, log, logged->sequence});
   }
   if (std::error_code unreadable; records == 0 && std::filesystem::file_size(file, unreadable) != 0)
     warn("no audit record could be read from " + file.string() +
@@ -126,18 +125,21 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
 std::vector<audit::logged_change> missing_changes(ordered_changes found,
                                                   const backup::description& from,
                                                   const config_snapshot& backed_up) {
-  std::vector<audit::logged_change> all;
+  std::vector<found_change> ordered;
   for (auto& [position, one] : found)
+    ordered.push_back(std::move(one));
+  order_by_logs(ordered);
+  std::vector<audit::logged_change> all;
+  all.reserve(ordered.size());
+  for (auto& one : ordered)
     all.push_back(std::move(one.change));
   mark_reused_names(all, backed_up);
   const auto is_forgotten =
       forgotten_restrictions(all, backed_up, from.history ? from.history->era.number : 0);
   std::vector<audit::logged_change> out;
-  for (std::size_t i = 0; const auto& [position, one] : found) {
-    if (one.is_later || is_forgotten[i])
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (ordered[i].is_later || is_forgotten[i])
       out.push_back(std::move(all[i]));
-    ++i;
-  }
   return out;
 }
 

@@ -82,7 +82,7 @@ void add_quarantine_record(const config_snapshot& config, const std::string& hos
   record.details.created = true;
   record.details.members =
       audit::difference("", cluster::write_object(config.quarantines.at(host)));
-  originals.push_back(std::move(record));
+  originals.insert(begun, std::move(record));
 }
 
 } // namespace

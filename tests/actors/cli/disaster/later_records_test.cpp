@@ -122,11 +122,24 @@ TEST_F(later_records_test, spare_a_new_host_with_the_name_of_a_removed_one) {
   }
 }
 
-TEST_F(later_records_test, spare_a_host_whose_old_quarantine_ended_in_the_same_second) {
+TEST_F(later_records_test, follow_the_order_of_a_log_whatever_its_clock_did) {
+  era = 1;
+  revision = from.revision;
   quarantine("h", true);
   --now;
   quarantine("h", false);
   EXPECT_THAT(restore().repeated, IsEmpty());
+  now -= 100;
+  quarantine("h", true);
+  EXPECT_THAT(restore().repeated, ElementsAre(HasSubstr("put h in quarantine")));
+}
+
+TEST_F(later_records_test, keep_a_quarantine_if_nothing_orders_it_before_its_end) {
+  quarantine("h", true);
+  --now;
+  head = {.sequence = 7}; // This is the log of another node.
+  quarantine("h", false);
+  EXPECT_THAT(restore().repeated, ElementsAre(HasSubstr("put h in quarantine")));
 }
 
 TEST_F(later_records_test, do_not_compare_the_revisions_of_two_eras) {
