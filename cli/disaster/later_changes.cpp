@@ -3,6 +3,7 @@
 #include "actors/audit/changes/sentences.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
+#include "cli/disaster/forgotten_accounts.hpp"
 #include "cli/disaster/repeated_quarantines.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/since.hpp"
@@ -158,6 +159,8 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     if (is_quarantine_object(change) && last[subjects[i]] != i &&
         flags.contains(subjects[i] + " " + change.time))
       continue; // The record of the host's flag stands for the same change.
+    // A coordinator's own record is older than the backup only if an earlier restore has lost it.
+    const bool is_missing = change.time >= created || (change.node.empty() && ends_account(change));
     // Servers that join get certificates of the first generation. Only a rekey ends the old ones.
     bool is_repeated =
         change.name() != coordinator_principal &&
@@ -180,12 +183,12 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     } else if (change.action == "custos:Administrators.accept") {
       // An invitation replaces a lost phone, whose codes must not work again. One in the second of
       // the backup may be in it, and is only listed.
-      if (change.time > created)
+      if (change.time != created)
         out.replaced_passwords.push_back(change.name());
     } else if (change.action == "custos:SignIn.set" || change.action == "custos:SignIn.remove") {
       // The backup's setting may admit groups that have lost their role since.
-      out.ends_sign_in = out.ends_sign_in || change.time >= created;
-      is_repeated = change.action == "custos:SignIn.remove" && change.time >= created;
+      out.ends_sign_in = out.ends_sign_in || is_missing;
+      is_repeated = change.action == "custos:SignIn.remove" && is_missing;
     } else if (last[subjects[i]] == i) {
       CUSTOS_TRY(is_repeated, repeat_restriction(state, change, subjects[i]));
     }
@@ -194,7 +197,7 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
           change.object.starts_with("hosts/") ? subjects[i] : change.object;
     const auto newest = last.find(subjects[i]);
     const bool matters = newest == last.end() || !is_superseded(change, changes[newest->second]);
-    if (is_repeated || (change.time >= created && matters))
+    if (is_repeated || (is_missing && matters))
       (is_repeated ? out.repeated : out.lost)
           .push_back(change.time + " " + audit::sentence_of(change) +
                      (!is_repeated && change.time == created

@@ -108,7 +108,8 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
     if (logged->record.outcome != "ok" && logged->record.outcome != audit::unknown_outcome)
       continue;
     const bool is_later = may_be_missing(change, after, accounts_created);
-    if (is_later || (after.history && after.history->era.number > 0 && bears_on_access(change)))
+    const bool is_of_restored_site = after.history && after.history->era.number > 0;
+    if (is_later || (is_of_restored_site && (bears_on_access(change) || bears_on_accounts(change))))
       out.changes.try_emplace({change.details.era, change.details.revision, change.time,
                                change.member("quarantined").to == true,
                                change.action + change.object + logged->record.detail},
@@ -124,7 +125,8 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
 /// Returns the records that the backup may lack, and the restrictions that an earlier restore lost.
 std::vector<audit::logged_change> missing_changes(ordered_changes found,
                                                   const backup::description& from,
-                                                  const config_snapshot& backed_up) {
+                                                  const config_snapshot& backed_up,
+                                                  const backed_up_accounts& accounts) {
   std::vector<found_change> ordered;
   for (auto& [position, one] : found)
     ordered.push_back(std::move(one));
@@ -136,9 +138,10 @@ std::vector<audit::logged_change> missing_changes(ordered_changes found,
   mark_reused_names(all, backed_up);
   const auto is_forgotten =
       forgotten_restrictions(all, backed_up, from.history ? from.history->era.number : 0);
+  const auto ends_account = forgotten_account_ends(all, accounts);
   std::vector<audit::logged_change> out;
   for (std::size_t i = 0; i < all.size(); ++i)
-    if (ordered[i].is_later || is_forgotten[i])
+    if (ordered[i].is_later || is_forgotten[i] || ends_account[i])
       out.push_back(std::move(all[i]));
   return out;
 }
@@ -148,21 +151,21 @@ std::vector<audit::logged_change> missing_changes(ordered_changes found,
 result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
                                                              const backup::description& after,
                                                              const config_snapshot& backed_up,
-                                                             const std::string& accounts_created) {
+                                                             const backed_up_accounts& accounts) {
   const std::set<std::filesystem::path> compressed{".gz", ".xz", ".zst", ".bz2", ".zip"};
   collected_records found;
   for (const auto& place : places) {
     std::error_code failed;
     std::size_t records = 0;
     if (!std::filesystem::is_directory(place, failed))
-      records = collect_later_changes(place, after, accounts_created, found);
+      records = collect_later_changes(place, after, accounts.created, found);
     else
       for (std::filesystem::recursive_directory_iterator at(place, failed), end;
            !failed && at != end; at.increment(failed)) {
         if (compressed.contains(at->path().extension()))
           return field_error(errc::malformed, at->path(), "it is compressed. Unpack it first");
         if (at->is_regular_file(failed))
-          records += collect_later_changes(at->path(), after, accounts_created, found);
+          records += collect_later_changes(at->path(), after, accounts.created, found);
       }
     if (failed || records == 0)
       return field_error(errc::not_found, place,
@@ -172,7 +175,7 @@ result<std::vector<audit::logged_change>> read_later_changes(const std::vector<s
   if (!places.empty() && !found.has_nodes)
     warn("--audit has no change that a node has recorded, so quarantines and revocations cannot be "
          "repeated. Add the nodes' logs, or the output of `custos audit export --site`.");
-  auto out = missing_changes(std::move(found.changes), after, backed_up);
+  auto out = missing_changes(std::move(found.changes), after, backed_up, accounts);
   std::set<std::string> tasks_at_nodes;
   for (const auto& change : out)
     if (change.is_configuration() && !change.details.task.empty())

@@ -2,6 +2,7 @@
 // Finds the changes that audit logs show after a backup.
 
 #include "actors/audit/changes/logged_change.hpp"
+#include "cli/disaster/forgotten_accounts.hpp"
 #include "cluster/backup/file.hpp"
 #include "cluster/store/start_note.hpp"
 #include "messages/config.hpp"
@@ -13,7 +14,7 @@ namespace custos::cli {
 result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
                                                              const backup::description& after,
                                                              const config_snapshot& backed_up,
-                                                             const std::string& accounts_created);
+                                                             const backed_up_accounts& accounts);
 
 /// Returns the records that a restore into this era writes for the changes that it has repeated.
 /// From them, read_later_changes() finds these changes for another restore.

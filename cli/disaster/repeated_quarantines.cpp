@@ -125,6 +125,7 @@ std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& ch
 void mark_reused_names(std::vector<audit::logged_change>& changes, const config_snapshot& config) {
   struct name_history {
     std::string tpm, shut_out_tpm, shut_out_at, forgotten_at;
+    bool is_removed = false;
   };
   std::map<std::string, name_history> names;
   for (auto& change : changes) {
@@ -138,11 +139,15 @@ void mark_reused_names(std::vector<audit::logged_change>& changes, const config_
       past.forgotten_at = change.time;
     if (begins_quarantine(change)) {
       past.shut_out_at = change.time;
-      past.shut_out_tpm = change.member("removed").to == true ? "" : past.tpm;
+      past.shut_out_tpm = past.tpm;
+      past.is_removed = change.member("removed").to == true;
     }
+    // If the records lack the quarantined TPM, it may be the one that has joined now.
+    const bool is_spared =
+        past.is_removed || (!past.shut_out_tpm.empty() && tpm != past.shut_out_tpm);
     const auto bound = config.hosts.find(change.name());
     if (tpm.empty() || past.shut_out_at.empty() || past.forgotten_at < past.shut_out_at ||
-        tpm == past.shut_out_tpm || bound == config.hosts.end() ||
+        !is_spared || bound == config.hosts.end() ||
         !crypto::hex(bound->second.ek_spki_sha256).starts_with(tpm))
       continue;
     for (auto& one : change.details.members)

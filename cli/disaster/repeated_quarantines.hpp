@@ -22,7 +22,7 @@ std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& ch
 /// quarantine. An earlier removal, or the quarantine of another TPM, then spares that host.
 void mark_reused_names(std::vector<audit::logged_change>& changes, const config_snapshot& config);
 
-/// What the records show of a quarantine that has not ended.
+/// The recorded facts of a quarantine that has not ended.
 struct open_quarantine {
   std::size_t decision = 0; ///< The index of the record with the reason.
   logged_tpms tpms;

@@ -104,8 +104,8 @@ result<restore_plan> plan_restore(const site_restore_arguments& a) {
   if (a.is_trial)
     CUSTOS_CHECK(make_trial(out));
   const auto backed_up = state.snapshot();
-  CUSTOS_TRY(const auto changes,
-             read_later_changes(a.audit, out.about, *backed_up, out.accounts_created));
+  CUSTOS_TRY(const auto accounts, accounts_in(out.coordinator.entries, out.accounts_created));
+  CUSTOS_TRY(const auto changes, read_later_changes(a.audit, out.about, *backed_up, accounts));
   CUSTOS_TRY(out.later,
              repeat_restrictions(state, changes, out.about.created, out.accounts_created));
   if (out.accounts_created < out.about.created)

@@ -91,6 +91,17 @@ result<std::vector<std::string>> node_urls_in(const std::vector<rocksdb::kv_entr
   return out;
 }
 
+result<backed_up_accounts> accounts_in(const std::vector<rocksdb::kv_entry>& entries,
+                                       const std::string& created) {
+  CUSTOS_TRY(const auto store, store_with(entries));
+  CUSTOS_TRY(const auto known, coordinator::inventory::open(store));
+  CUSTOS_TRY(const auto users, coordinator::accounts::open(store));
+  backed_up_accounts out{created, {}, !known->recovery().sign_in.issuer.empty()};
+  for (const auto& user : users->users())
+    out.users_created[user.name] = user.created;
+  return out;
+}
+
 result<std::string> leave_backups_to_site(std::vector<rocksdb::kv_entry>& entries) {
   CUSTOS_TRY(const auto store, store_with(entries));
   CUSTOS_TRY(const auto known, coordinator::inventory::open(store));

@@ -1,6 +1,7 @@
 #pragma once
 // Adapts the store of a coordinator from a backup to the one server that is being restored.
 
+#include "cli/disaster/forgotten_accounts.hpp"
 #include "cli/disaster/later_changes.hpp"
 
 namespace custos::cli {
@@ -28,6 +29,11 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
 /// Adapts a coordinator's entries to a copy beside which the site goes on: it has no destination
 /// for backups, and no lost server. Returns the URL of the destination, if there was one.
 result<std::string> leave_backups_to_site(std::vector<rocksdb::kv_entry>& entries);
+
+/// Returns the accounts in the entries of a coordinator's file of that time. Fails if they are
+/// damaged.
+result<backed_up_accounts> accounts_in(const std::vector<rocksdb::kv_entry>& entries,
+                                       const std::string& created);
 
 /// Returns the URLs of all nodes in a coordinator's entries.
 result<std::vector<std::string>> node_urls_in(const std::vector<rocksdb::kv_entry>& entries);

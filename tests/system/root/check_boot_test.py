@@ -193,7 +193,7 @@ class CheckBoot(unittest.TestCase):
         s.start_host(HOST)
         self.assertTrue(s.wait_state(HOST, "attested")["boot_check"]["stale_initramfs"])
         self.assertRegex(s.custos("host", "list", "--boot-problems"),
-                         rf"{HOST} +attested .*: .* is stale: .*update-initramfs")
+                         rf"{HOST} +attested .*may not come back: .* is stale: .*update-initramfs")
         status = s.custos("status", check=False)
         self.assertRegex(status.stdout, "1 with a STALE INITRAMFS, 1 unknown +custos host list")
         self.assertEqual(status.returncode, exit_before)

@@ -131,6 +131,24 @@ custos backup daily --out backups; cp old/*-coordinator.* backups/*-coordinator.
         self.assertEqual([one["name"] for one in self.site.custos("user list", "n2")], ["ann"])
         self.assertNotIn("bob", self.run_on("n2", "custos admin list").stdout)
 
+    def test_a_second_restore_removes_a_user_whom_the_first_has_brought_back(self):
+        self.set_up_new_site()
+        self.run_on("n1", f"""custos user add ann --roles Auditor --password-file {SECRET}
+custos user add eve --roles Auditor --password-file {SECRET}
+custos backup daily --out backups; cp {SECRET} secret; mkdir records""")
+        made = time.time()
+        wait_for("the next second", lambda: time.time() >= made + 1)
+        self.run_on("n1", """custos user remove ann; custos user remove eve
+custos audit export --site > records/before.log""")
+        self.restore_on_new("n2", "n1")
+        self.run_on("n2", """custos user remove ann
+custos user add ann --roles Auditor --password-file secret""")
+        added = time.time()
+        wait_for("the next second", lambda: time.time() >= added + 1)
+        self.run_on("n2", "rm -r backups; custos backup daily --out backups")
+        self.assertIn("removed user eve", json.dumps(self.restore_on_new(SPARE, "n2", "--audit records")))
+        self.assertEqual([one["name"] for one in self.site.custos("user list", SPARE)], ["ann"])
+
     def test_the_backups_of_all_releases_restore(self):
         self.set_up_machines()
         backups = sorted(RELEASED.glob("*/cluster.custos-backup"))

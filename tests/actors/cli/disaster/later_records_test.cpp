@@ -26,6 +26,7 @@ protected:
     EXPECT_TRUE(apply_offline(state, cluster::raise_to(cluster::cluster_version_newest)));
     EXPECT_TRUE(put_offline(state, "h", host_binding{"h", bytes(32, 1)}));
     from.created = timestamp(backup_time);
+    accounts.created = from.created;
     from.revision = 10;
     from.history.emplace().era.number = 1;
   }
@@ -49,7 +50,7 @@ protected:
 
   repeated_changes restore() {
     const auto changes =
-        read_later_changes({folder.path() / "log"}, from, *state.snapshot(), from.created).value();
+        read_later_changes({folder.path() / "log"}, from, *state.snapshot(), accounts).value();
     auto restored = state;
     return repeat_restrictions(restored, changes, from.created).value();
   }
@@ -57,6 +58,7 @@ protected:
   files::temporary_folder folder;
   cluster::config_state state;
   backup::description from;
+  backed_up_accounts accounts;
   audit::chain_head head;
   std::int64_t era = 0, now = 1000;
   std::uint64_t revision = 5;
@@ -108,6 +110,41 @@ TEST_F(later_records_test, keep_a_lost_quarantine_although_its_tpm_has_joined_ag
   write("config.erase", "hosts/h");
   bind("h", 1);
   EXPECT_THAT(restore().repeated, ElementsAre(HasSubstr("put h in quarantine")));
+}
+
+TEST_F(later_records_test, keep_a_lost_quarantine_if_the_logs_lack_the_first_join) {
+  quarantine("h", true);
+  era = 1;
+  write("config.erase", "hosts/h");
+  bind("h", 1);
+  EXPECT_THAT(restore().repeated, ElementsAre(HasSubstr("put h in quarantine")));
+}
+
+TEST_F(later_records_test, remove_a_user_whom_an_earlier_restore_has_brought_back) {
+  accounts.users_created = {{"back", now}, {"added-again", now + 2}};
+  for (const char* const name : {"back", "added-again", "gone"})
+    write("user.remove", name);
+  const auto done = restore();
+  EXPECT_THAT(done.removed_users, ElementsAre("back"));
+  EXPECT_THAT(done.repeated, ElementsAre(HasSubstr("removed user back")));
+}
+
+TEST_F(later_records_test, end_a_password_that_an_earlier_restore_has_brought_back) {
+  accounts.users_created = {{"lost-phone", 1}, {"slow-nodes", now - 30}};
+  for (const char* const name : {"lost-phone", "slow-nodes"})
+    write("custos:Administrators.accept", name);
+  const auto done = restore();
+  EXPECT_THAT(done.replaced_passwords, ElementsAre("lost-phone"));
+  EXPECT_THAT(done.lost, ElementsAre(HasSubstr("lost-phone")));
+}
+
+TEST_F(later_records_test, end_a_sign_in_provider_that_an_earlier_restore_has_brought_back) {
+  write("custos:SignIn.remove", "");
+  EXPECT_THAT(restore().repeated, IsEmpty());
+  accounts.has_sign_in = true;
+  EXPECT_TRUE(restore().ends_sign_in);
+  write("custos:SignIn.set", "");
+  EXPECT_FALSE(restore().ends_sign_in);
 }
 
 TEST_F(later_records_test, spare_a_new_host_with_the_name_of_a_removed_one) {
