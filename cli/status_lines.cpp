@@ -171,16 +171,17 @@ status_line hosts_line(const protocol::overview& site, bool is_cut_off) {
 status_line next_boot_line(const protocol::overview& site) {
   const auto& clusters = site.trusted;
   // The hosts check only once an hour, so the nodes may know better.
-  const bool withholds_keys = std::ranges::any_of(*site.findings, [](const protocol::finding& one) {
+  const bool doubts_keys = std::ranges::any_of(*site.findings, [](const protocol::finding& one) {
     return one.code == "keys-locked" || one.code == "keys-stranded" ||
-           one.code == "primary-key-missing" || one.code == "key-refused";
+           one.code == "primary-key-missing" || one.code == "key-refused" ||
+           one.code == "held-keys-locked" || one.code == "key-access-unknown";
   });
   status_line out{"Next boot", ""};
   for (const auto& [name, words] :
        {std::pair{"no", " WOULD NOT COME BACK"},
         std::pair{"stale_initramfs", " with a STALE INITRAMFS"}, std::pair{"unknown", " unknown"},
-        std::pair{"yes", withholds_keys ? " passed their last check, but see Key access"
-                                        : " would come back"}}) {
+        std::pair{"yes", doubts_keys ? " passed their last check, but see Key access"
+                                     : " would come back"}}) {
     std::int64_t hosts = 0;
     for (const auto& cluster : clusters)
       hosts += cluster.comes_back ? json::number_of(*cluster.comes_back, name) : 0;

@@ -53,6 +53,18 @@ TEST(status_lines, of_a_good_morning_need_nobody) {
   EXPECT_TRUE(troubled(all).empty());
 }
 
+TEST(status_lines, promise_no_next_boot_while_the_access_to_keys_is_in_doubt) {
+  const auto with = [](const std::string& members) {
+    return shown(R"({"trust_authority": [{"cluster": "demo")" + members + R"(}],
+      "trusted": [{"cluster": "fleet", "hosts": {"attested": 1}, "comes_back": {"yes": 1}}]})");
+  };
+  EXPECT_THAT(with(""), testing::HasSubstr("1 would come back"));
+  for (const auto* const doubt :
+       {R"(, "locked_out_unknown": ["no right"])",
+        R"(, "held_keys_locked": [{"provider": "root", "hosts": {"count": 1, "hosts": ["h"]}}])"})
+    EXPECT_THAT(with(doubt), testing::ContainsRegex("1 passed their last check.*\n.*Key access"));
+}
+
 TEST(status_lines, a_site_that_no_host_reaches_needs_somebody) {
   EXPECT_EQ(troubled(R"({"trusted": [{"cluster": "fleet", "hosts": {"away": 2}}]})"),
             std::vector<std::string>{"Hosts"});
