@@ -24,7 +24,7 @@ cd "$CUSTOS_DEMO_MACHINE" && exec "$@"
 # that it can also end it, and then removes the request.
 SYSTEMCTL = """case "$*" in
   daemon-reload) ;;
-  "enable --now custos-node" | "enable --now custos-coordinator")
+  "enable --now custos-node --quiet" | "enable --now custos-coordinator --quiet")
     request=$CUSTOS_DEMO_MACHINE/start-${3#custos-}
     : >"$request"
     while [ -e "$request" ] && kill -0 "$CUSTOS_DEMO_PID"; do sleep 0.05; done

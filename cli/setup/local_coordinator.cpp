@@ -107,7 +107,7 @@ result<void> enable_coordinator(const server_arguments& server) {
                            "Environment=CUSTOS_DEFAULT_LISTEN=" + coordinator_listen() +
                                "\nEnvironment=CUSTOS_DEFAULT_ADDRESSES=" + server.own_address() +
                                "\n" + (server.uses_tpm() ? tpm_unit_settings : "")));
-  return runtime::systemctl({"enable", "--now", "custos-coordinator"});
+  return runtime::systemctl({"enable", "--now", "custos-coordinator", "--quiet"});
 }
 
 result<cluster::client_credentials> issue_on_local_node(const cluster::client_request& request,

@@ -98,7 +98,7 @@ result<void> give_to_user(const std::filesystem::path& folder, const std::string
 
 result<void> enable_node() {
   CUSTOS_CHECK(give_to_user(node_data_folder, "custos-node"));
-  return runtime::systemctl({"enable", "--now", "custos-node"});
+  return runtime::systemctl({"enable", "--now", "custos-node", "--quiet"});
 }
 
 result<cluster::node_key_request> prepare_node_key(const server_arguments& a) {

@@ -133,7 +133,7 @@ def stop(name):
 def systemctl(verb, *rest):
     if verb == "daemon-reload":
         return  # Units are read at each start.
-    names = [one for one in rest if one != "--now"]
+    names = [one for one in rest if one not in ("--now", "--quiet")]
     wanted = {"start": (start,), "stop": (stop,), "restart": (stop, start),
               "try-restart": (stop, start), "enable": (start,), "disable": (stop,)}.get(verb)
     if wanted is None or not names or (verb in ("enable", "disable")) != ("--now" in rest):
