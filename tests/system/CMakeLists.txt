@@ -191,8 +191,13 @@ set_tests_properties(packages PROPERTIES FIXTURES_SETUP packages TIMEOUT 7200 CO
 system_test(system_package release/package_test.py 3600 MAY_SKIP PACKAGES)
 system_test(system_formats release/formats_test.py 3600 MAY_SKIP PACKAGES)
 system_test(system_first_steps release/first_steps_test.py 3600 MAY_SKIP PACKAGES)
+system_test(system_guide_debian_12 release/packaged_guide_test.py 3600 MAY_SKIP PACKAGES
+  ARGUMENTS --release bookworm)
+system_test(system_guide_debian_13 release/packaged_guide_test.py 3600 MAY_SKIP PACKAGES
+  ARGUMENTS --release trixie)
 # These start systemd-nspawn in the control group of the test, where two machines disturb each other.
-set_tests_properties(system_package system_formats system_first_steps PROPERTIES RESOURCE_LOCK nspawn)
+set_tests_properties(system_package system_formats system_first_steps system_guide_debian_12
+  system_guide_debian_13 PROPERTIES RESOURCE_LOCK nspawn)
 system_test(system_selinux release/selinux_test.py 600 NO_BINARIES)
 
 system_test(system_boot_address root/boot_address_test.py 300 MAY_SKIP)

@@ -1,4 +1,4 @@
-"""Fresh Debian 13 machines with systemd on one private network, which have Custos's signed apt repository.
+"""Fresh Debian machines with systemd on one private network, which have Custos's signed apt repository.
 Roots are prepared with this machine's network. The machines run in a new network namespace."""
 
 import contextlib
@@ -45,20 +45,20 @@ until [ -e /dev/tpmrm0 ]; do read -rt 0.05 <> <(:) || true; done
 IN_CONTROL_GROUPS = 'for one in $0; do echo $$ > "$one/cgroup.procs"; done; exec "$@"'
 
 
-def prepare(folder, packages):
-    """Makes the ROOTS in `folder`, with everything downloaded that Custos's packages need from Debian."""
+def prepare(folder, packages, release="trixie", roots=None, names=PACKAGES):
+    """Makes the roots, by default ROOTS, in `folder`. Each has downloaded all that the packages with these
+    names need from Debian."""
     (folder / "debs").mkdir()
-    for deb in debs(packages, PACKAGES):
+    for deb in debs(packages, names):
         shutil.copy(deb, folder / "debs")
     repository = sign_repository(folder / "debs", folder)
     command("dpkg-deb", "--extract", *debs(packages, ["custos"]), folder / "custos")
-    for name, tools in ROOTS.items():
+    for name, tools in (roots or ROOTS).items():
         root = folder / name
-        debian_root.copy(debian_root.cached("trixie", *tools), root)
+        debian_root.copy(debian_root.cached(release, *tools), root)
         shutil.copytree(repository, root / "srv/custos")
         (root / "etc/apt/sources.list.d/custos.list").write_text(SOURCE)
-        debian_root.run(root, "apt-get update; "
-                              "apt-get install --download-only --yes custos-server custos-host")
+        debian_root.run(root, f"apt-get update; apt-get install --download-only --yes {' '.join(names)}")
 
 
 def own_control_groups():
@@ -89,7 +89,7 @@ class FreshSite:
         machine = self.machines[name] = BootedRoot(folder, self.folder / root, name)
         (machine.root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(
             f"{NETWORK}.{byte} {one}.{DOMAIN} {one}\n" for one, byte in self.names.items()))
-        if root != "plain":
+        if ROOTS.get(root):
             self._add_tpm(machine.root, tpm)
         return machine
 

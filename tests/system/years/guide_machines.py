@@ -10,7 +10,7 @@ import termios
 import time
 
 from fleet.servers import Server
-from machines import BLOCK_SECONDS_MAX, PATH, TREE
+from machines import BLOCK_SECONDS_MAX, PATH
 from manual.new_machines import MAKE_TPM, POWER_OFF, TPM_FOLDER
 from release.released_site import EVENT_LOG
 from root.boot_folder import cpio
@@ -27,7 +27,6 @@ for disk in /dev/vda2 /dev/vdb; do
   ln -s $disk /dev/disk/by-uuid/$(cryptsetup luksUUID $disk)
 done
 echo "root UUID=$(cryptsetup luksUUID /dev/vda2) none luks" > /etc/crypttab
-install -D {TREE}/packaging/hooks/zzz-custos-host /etc/kernel/postinst.d/zzz-custos-host
 # An address that expires looks like a DHCP lease.
 ip address change $(hostname -i)/24 dev eth0 valid_lft 86400 preferred_lft 86400
 cd {TPM_FOLDER}{MAKE_TPM}"""

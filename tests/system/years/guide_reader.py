@@ -5,6 +5,7 @@ from unittest import mock
 
 from bound_site import BoundSiteTest
 from guide_machines import PASSPHRASE, Host, type_at_terminal
+from machines import TREE
 from manual_blocks import blocks_of
 from release.released_site import LAPTOP, SERVERS, SERVICES, Site
 
@@ -17,7 +18,7 @@ PLACES = {"the administrator's machine": [LAPTOP], "Ann's machine": ["ann"], "ea
 class GuideReader(BoundSiteTest):
     def setUp(self):
         self.enterContext(mock.patch.dict(SERVICES, {"ann": (), **dict.fromkeys(MODELS, ("host",))}))
-        site = Site(self._folder(), self.binaries)
+        site = self.make_site()
         site.names.update({"ann": 42, "web-2": 52, "db-1": 53})
         self.site = self.enterContext(site)
         for name in (*SERVERS, LAPTOP, "ann"):
@@ -26,6 +27,14 @@ class GuideReader(BoundSiteTest):
                       for serial, (name, model) in enumerate(MODELS.items(), 1)}
         self.followed, self.tokens, self.sums = [], {}, {}
         self.screen = self.recovery_secret = self.transcript = ""
+
+    def make_site(self):
+        return Site(self._folder(), self.binaries)
+
+    def install(self, name, line):
+        """Imitates `apt install`. The machines have the programs and units from the start."""
+        if line.endswith(" custos-host"):
+            self.run_on(name, f"install -Dt /etc/kernel/postinst.d {TREE}/packaging/hooks/zzz-custos-host")
 
     def fill_in(self, line):
         def token(found):
@@ -36,6 +45,7 @@ class GuideReader(BoundSiteTest):
 
     def type_line(self, name, line):
         if line.startswith("apt install --yes custos"):
+            self.install(name, line)
             return ""
         if kernel := {"update-initramfs -u -k all": "6.1.0-1", "apt upgrade --yes": "6.1.0-2"}.get(line):
             return self.hosts[name].build_initramfs(kernel)

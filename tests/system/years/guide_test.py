@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Types every block of docs/start/first-steps.md at a terminal, in order, with three hosts for the forty.
-apt, update-initramfs and reboot are imitated; release/first_steps_test.py installs the real packages. Run by
-ctest; --binaries is the folder of the programs."""
+apt, update-initramfs and reboot are imitated; release/packaged_guide_test.py installs the real packages. Run
+by ctest; --binaries is the folder of the programs."""
 
 import re
 import unittest
