@@ -81,6 +81,8 @@ class PackagedYear(guide_test.Year):
         return PackagedSite(pathlib.Path(os.environ[INSIDE]))
 
     def install(self, name, line):
+        if line.endswith("custos-host-initramfs"):  # Its trigger makes an initramfs for the imitated kernel.
+            self.run_on(name, "printf 'CONFIG_RD_%s=y\\n' GZIP ZSTD > /boot/config-6.1.0-1")
         self.site.machines[name].booted.run(line)
 
 
