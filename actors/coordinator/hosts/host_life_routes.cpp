@@ -8,6 +8,7 @@
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/inventory/audit_details.hpp"
 #include "actors/coordinator/keys/key_handover.hpp"
+#include "actors/coordinator/keys/lost_generations.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/cause.hpp"
@@ -70,7 +71,7 @@ async<std::string> former_holder_with_tpm(const rooms& in, const call& c, const 
 /// Plans to move the host's keys from the TPM that it is bound to, to the one that it has now. It
 /// does nothing if keys have no owners yet. It fails with the check "host-binding" if the new TPM
 /// is bound to another host.
-async<planned_handover> move_keys_to_new_tpm(const call& c, const member& host,
+async<planned_handover> move_keys_to_new_tpm(const rooms& in, const call& c, const member& host,
                                              const proved_tpm& tpm) {
   CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(c.nodes));
   CUSTOS_CO_TRY(const auto old_tpm, co_await bound_tpm(c.nodes, host.id));
@@ -84,7 +85,9 @@ async<planned_handover> move_keys_to_new_tpm(const call& c, const member& host,
       taken.check = checks::host_binding;
       co_return taken;
     }
-    const key_giver from{*old_tpm};
+    key_giver from{*old_tpm};
+    // The host has just proved its new TPM, so it answers.
+    CUSTOS_CO_CHECK(co_await add_lost_generations(in, host.id, from));
     co_return co_await plan_handover(c.nodes, from, tpm_id(ek), handover_kind::new_tpm);
   }
   co_return planned_handover();
@@ -116,7 +119,7 @@ async<reply> replace_tpm(const rooms& in, call& c) {
       co_return field_error(errc::forbidden, "host",
                             "the host is in quarantine: lift that first, or remove the host");
     CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, c.run, host));
-    const auto moved = co_await move_keys_to_new_tpm(c, host, tpm);
+    const auto moved = co_await move_keys_to_new_tpm(in, c, host, tpm);
     if (!moved && moved.failure().check == checks::host_binding)
       co_return replacement_answer(host.id, false, false, moved.failure().message);
     CUSTOS_CO_CHECK(moved);

@@ -11,6 +11,8 @@ namespace {
 constexpr std::int64_t generations_lost_max = 32;
 /// Other hand-overs on a restored site get fewer, because each generation takes one entry.
 constexpr std::int64_t generations_lost_usually = 8;
+/// A host must not be able to block a hand-over of its keys by claiming too high a generation.
+constexpr std::int64_t generations_claimed_max = 256;
 constexpr std::size_t note_bytes = 3 + 2 * owner_id().size();
 
 received_entries entries_in(const key_holder& holder) {
@@ -47,16 +49,25 @@ std::string before_move(const std::string& entry, const owner_id& giver) {
          noted.substr(at + 2);
 }
 
+std::int64_t newest_reported(const key_giver& giver, const key_holder& holder) {
+  std::int64_t out = 0;
+  for (const auto generation : giver.reported)
+    if (generation <= holder.generation + generations_claimed_max)
+      out = generation;
+  return out;
+}
+
 } // namespace
 
 result<given_keys> keys_to_give(const key_giver& giver, const key_holder& holder,
                                 handover_kind kind) {
   const std::int64_t first = holder.first_generation;
-  const auto last = std::max<std::int64_t>({holder.generation, giver.generation.value_or(0),
-                                            giver.newest_registered}) +
-                    (kind == handover_kind::new_tpm ? generations_lost_max
-                     : giver.is_site_restored       ? generations_lost_usually
-                                                    : 0);
+  const auto last =
+      std::max<std::int64_t>({holder.generation, giver.generation.value_or(0),
+                              giver.newest_registered, newest_reported(giver, holder)}) +
+      (kind == handover_kind::new_tpm ? generations_lost_max
+       : giver.is_site_restored       ? generations_lost_usually
+                                      : 0);
   if (last >= UINT16_MAX || last - first >= std::int64_t{received_owners_max})
     return field_error(errc::too_large, "/from",
                        "the generation is " + std::to_string(last) +

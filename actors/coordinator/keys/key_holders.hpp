@@ -25,7 +25,8 @@ struct key_giver {
   /// The generation of its newest registered key. After a restore, the configuration may be behind
   /// that.
   std::uint16_t newest_registered = 0;
-  bool is_site_restored = false; ///< The register may then lack its newest keys too.
+  bool is_site_restored = false;         ///< The register may then lack its newest keys too.
+  std::set<std::uint16_t> reported = {}; ///< The generations that its agent claims to have.
 };
 
 enum class handover_kind : std::uint8_t {

@@ -6,8 +6,8 @@
 #include "actors/coordinator/keys/key_handover.hpp"
 #include "actors/coordinator/keys/key_listing.hpp"
 #include "actors/coordinator/keys/key_operations.hpp"
+#include "actors/coordinator/keys/lost_generations.hpp"
 #include "actors/coordinator/rooms.hpp"
-#include "actors/coordinator/servers/site_history.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/config_commands.hpp"
 
@@ -76,9 +76,10 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
   if (!supported)
     co_return make_error(errc::unsupported, "keys have owners only after all nodes are upgraded");
   CUSTOS_CO_TRY(auto from, co_await giver_named(c.nodes, asked.from));
-  CUSTOS_CO_TRY(const auto stored, in.known->entries());
-  from.is_site_restored =
-      std::ranges::count(stored, former_names_key, &rocksdb::kv_entry::key) != 0;
+  bool knows_all_keys = true;
+  if (!asked.undo) {
+    CUSTOS_CO_TRY(knows_all_keys, co_await add_lost_generations(in, asked.from, from));
+  }
   CUSTOS_CO_TRY(const auto to, co_await bound_tpm(c.nodes, host));
   if (!to)
     co_return field_error(errc::not_found, "host",
@@ -97,6 +98,8 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
   out["from"] = asked.from;
   out["host"] = host;
   out["owners"] = bj::value_from(planned.owners);
+  if (!knows_all_keys)
+    out["may_miss_keys"] = true;
   record_handover(c, asked);
   co_return out;
 }

@@ -120,6 +120,16 @@ TEST_F(key_holders_test, a_named_owner_is_given_even_after_it_was_moved) {
   EXPECT_THAT(openers(key), testing::ElementsAre(1, 2));
 }
 
+TEST_F(key_holders_test, a_restored_site_gives_the_generations_that_the_host_reports) {
+  const auto last_with = [](std::set<std::uint16_t> reported) {
+    const key_giver giver{
+        .tpm = id_of(0), .is_site_restored = true, .reported = std::move(reported)};
+    return keys_to_give(giver, {}, handover_kind::move).value().last_generation;
+  };
+  EXPECT_GE(last_with({0, 36}), 36);
+  EXPECT_EQ(last_with({36, UINT16_MAX}), last_with({36}));
+}
+
 TEST_F(key_holders_test, too_many_owners_are_refused) {
   const auto keys_of = [](std::size_t tpm, std::uint16_t generation) {
     return keys_to_give({id_of(tpm), generation}, {}, handover_kind::copy);
