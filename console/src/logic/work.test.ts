@@ -1,5 +1,5 @@
-import { createHash, generateKeyPairSync, webcrypto } from "node:crypto";
-import { expect, test, vi } from "vitest";
+import { createHash, generateKeyPairSync } from "node:crypto";
+import { expect, test } from "vitest";
 import type { AuditRecord } from "../api/audit";
 import { query } from "../api/paths";
 import type { Host } from "../api/types";
@@ -9,8 +9,6 @@ import { peopleOf } from "./people";
 import { completeness, withoutRepetitions } from "./records";
 import { briefReason, groupRefusals, listsIn, piecesOf, unusualOf } from "./refusals";
 import { story } from "./story";
-
-vi.stubGlobal("crypto", webcrypto); // Node.js 18 has no such global.
 
 const NOW = 1_800_000_000;
 

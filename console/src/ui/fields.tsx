@@ -41,7 +41,8 @@ export function Field({
       {type === "lines" ? (
         <textarea rows={7} {...common} />
       ) : (
-        <input type={type} autocapitalize="off" {...common} />
+        // Preact's types allow only one kind of input at a time, although these attributes fit all.
+        <input type={type as "text"} autocapitalize="off" {...common} />
       )}
       {hint && <small id={`${id}-hint`}>{hint}</small>}
     </div>
