@@ -1,9 +1,12 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(custos LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# We have no modules, and a file that is scanned for them cannot be compiled in a batch.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bin")
 list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
@@ -18,6 +21,7 @@ option(CUSTOS_BENCH "Build the benchmarks" ON)
 option(CUSTOS_FUZZ "Build the fuzz targets (needs clang)" OFF)
 option(CUSTOS_LINT "Build what clang-tidy is run with (needs clang)" OFF)
 
+include(cmake/required_compiler.cmake)
 include(cmake/build_speed.cmake)
 
 find_package(Threads REQUIRED)
@@ -40,17 +44,17 @@ endif()
 
 # What every target of ours is compiled with.
 add_library(custos_options INTERFACE)
-target_compile_features(custos_options INTERFACE cxx_std_20)
+target_compile_features(custos_options INTERFACE cxx_std_23)
 target_include_directories(custos_options INTERFACE "${CMAKE_CURRENT_SOURCE_DIR}")
 # Warnings are errors with the compilers that CI uses. A new warning of a later one must not stop a user.
-set(custos_ci_compiler "$<VERSION_LESS:$<CXX_COMPILER_VERSION>,$<IF:$<CXX_COMPILER_ID:GNU>,13,15>>")
+set(custos_ci_compiler "$<VERSION_LESS:$<CXX_COMPILER_VERSION>,$<IF:$<CXX_COMPILER_ID:GNU>,17,23>>")
 target_compile_options(custos_options INTERFACE -Wall -Wextra -Wpedantic -Wconversion -Wshadow
   -Wnon-virtual-dtor -Woverloaded-virtual $<${custos_ci_compiler}:-Werror> -fstack-protector-strong)
 target_compile_definitions(custos_options INTERFACE _GLIBCXX_ASSERTIONS OPENSSL_NO_DEPRECATED
   OPENSSL_API_COMPAT=30000 BOOST_ASIO_NO_DEPRECATED)
 if(CUSTOS_UNITY)
   # Of several files in one these would complain wrongly: a name may have another meaning in the next
-  # file, and GCC 12 follows a variant worse where it inlines more. Debug builds and lint have them.
+  # file, and GCC follows a variant worse where it inlines more. Debug builds and lint have them.
   target_compile_options(custos_options INTERFACE -Wno-shadow
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endif()
@@ -61,12 +65,6 @@ target_link_options(custos_options INTERFACE -Wl,-z,relro,-z,now)
 # A program holds only the functions that it can reach, and loads only the libraries that these need.
 target_compile_options(custos_options INTERFACE -ffunction-sections -fdata-sections)
 target_link_options(custos_options INTERFACE -Wl,--gc-sections,--as-needed)
-
-add_library(tsan_clocklock STATIC EXCLUDE_FROM_ALL tests/tsan_clocklock.cpp)
-target_link_libraries(tsan_clocklock PRIVATE custos_options)
-if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
-  target_link_libraries(custos_options INTERFACE tsan_clocklock)
-endif()
 
 # Our code assumes that char is signed, as it is on x86. On arm64 it is not.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
@@ -97,6 +95,8 @@ if(CUSTOS_WITH_CAF)
   add_library(custos_caf INTERFACE)
   target_link_libraries(custos_caf INTERFACE CAF::core)
   target_compile_definitions(custos_caf INTERFACE CAF_ENABLE_TYPE_ID_CHECKS)
+  # CAF numbers the types with __COUNTER__.
+  target_compile_options(custos_caf INTERFACE "$<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>")
   custos_precompile(caf_headers HEADERS <boost/json.hpp> <caf/all.hpp> LINKS Boost::json custos_caf)
 endif()
 if(CUSTOS_SHARED_CODE)

@@ -2,10 +2,9 @@
 # CMakeLists.txt decide which room may use which, and tests/unit/rooms_test.py checks the includes
 # against them.
 
-# Clang 14 cannot mark coroutines for the check that a function is called as what it is. GCC 12 takes the
-# frame of some for memory that the wrong function gives back, and objects that it holds for visible to
-# other files where several are compiled as one.
-target_compile_options(custos_options INTERFACE "$<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>"
+# GCC warns wrongly about coroutines: that the wrong function frees a frame, and in a batch that other files
+# can see the objects in a frame.
+target_compile_options(custos_options INTERFACE
   "$<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete;-Wno-subobject-linkage>")
 
 # Adds a target NAME that only precompiles headers, so that many other targets can share the result.

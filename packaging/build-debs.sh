@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the Debian packages of ARCHITECTURE and their SBOM into FOLDER, from the files that git tracks.
-# The programs always come from Debian 12's compiler and libraries (docs/decisions/0043). On another
-# release, or for another processor, the build therefore runs in a Debian 12 root. That root has no npm,
+# The programs are always built with Debian 12's libraries (docs/decisions/0043). On another release, or
+# for another processor, the build therefore runs in a Debian 12 root. That root has no settings for npm,
 # so it takes the console that is already built in the folder CONSOLE.
 set -euo pipefail
 usage="usage: build-debs.sh ARCHITECTURE FOLDER CONSOLE"
@@ -27,14 +27,16 @@ build_here() {
 }
 
 build_in_root() {
-  local as_root=() parts=binary
+  local as_root=() parts=binary toolchain
+  toolchain=$(packaging/toolchain.sh "$(dpkg-architecture -a "$architecture" -q DEB_HOST_GNU_CPU)")
   [ "$(id -u)" -eq 0 ] || as_root=(sudo)
   # The packages without programs are the same for every processor, and are built once.
   [ "$architecture" = "$native" ] || parts=any
   mkdir -p "$work/source/build/package/share/custos"
   cp --recursive "$console" "$work/source/build/package/share/custos/console"
   "${as_root[@]}" unshare --mount packaging/in-debian-12.sh "$architecture" "$work" "$cache" \
-    "$CUSTOS_SOURCES" dpkg-buildpackage --build=$parts --host-arch "$architecture" --no-sign --no-pre-clean
+    "$CUSTOS_SOURCES" "$toolchain" dpkg-buildpackage --build=$parts --host-arch "$architecture" --no-sign \
+    --no-pre-clean
 }
 
 build=build_in_root

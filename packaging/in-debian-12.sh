@@ -1,19 +1,20 @@
 #!/usr/bin/env bash
 # Runs COMMAND in WORK/source, inside a Debian 12 root that can build Custos for ARCHITECTURE. The command
-# runs as the owner of WORK, with the compiler cache CCACHE and the cache of library sources SOURCES.
+# runs as the owner of WORK, with the compiler cache CCACHE, the cache of library sources SOURCES, and the
+# folder TOOLCHAIN that toolchain.sh has filled.
 # build-debs.sh starts this script as root, in a mount namespace of its own. The root is kept in
 # /var/cache/custos-build, and may be deleted at any time between two builds.
 set -euo pipefail
-if [ $# -lt 5 ]; then
-  echo "usage: in-debian-12.sh ARCHITECTURE WORK CCACHE SOURCES COMMAND..." >&2
+if [ $# -lt 6 ]; then
+  echo "usage: in-debian-12.sh ARCHITECTURE WORK CCACHE SOURCES TOOLCHAIN COMMAND..." >&2
   exit 64
 fi
-architecture=$1 work=$2 ccache=$3 sources=$4
-shift 4
+architecture=$1 work=$2 ccache=$3 sources=$4 toolchain=$5
+shift 5
 native=$(dpkg --print-architecture)
 root=/var/cache/custos-build/$architecture
 tools=(build-essential ccache python3)
-[ "$architecture" = "$native" ] || tools+=("crossbuild-essential-$architecture" qemu-user)
+[ "$architecture" = "$native" ] || tools+=("crossbuild-essential-$architecture" clang-22 lld-22 qemu-user)
 
 # The root has setuid programs that are updated only by a build, so other users must not reach it.
 install -d -m 700 "${root%/*}"
@@ -35,6 +36,8 @@ attach /dev /dev
 attach "$work" /build
 attach "$ccache" /var/cache/ccache
 attach "$sources" /var/cache/sources
+# The programs of the toolchain contain their own path.
+attach "$toolchain" "$toolchain"
 cp --dereference /etc/resolv.conf /etc/hosts "$root/etc/"
 
 # The libraries end up inside the programs, so every build takes their current versions.
@@ -50,5 +53,6 @@ touch "$root.complete"
 
 chroot --userspec="$(stat --format %u:%g "$work")" "$root" env --chdir=/build/source --unset=TMPDIR \
   LC_ALL=C.UTF-8 HOME=/nonexistent CUSTOS_SOURCES=/var/cache/sources CCACHE_DIR=/var/cache/ccache \
-  CCACHE_BASEDIR=/build/source CCACHE_NOHASHDIR=1 \
+  CCACHE_BASEDIR=/build/source CCACHE_NOHASHDIR=1 CUSTOS_TOOLCHAIN="$toolchain" \
+  PATH="$toolchain/bin:/usr/sbin:/usr/bin:/sbin:/bin" \
   CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime,locale "$@"

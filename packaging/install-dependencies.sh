@@ -21,7 +21,7 @@ dev: this machine runs $1. ./dev can install what it needs only on Debian 12 and
 To use Custos here, build its packages on Debian with ./dev package, and install them as
 docs/start/install.md describes.
 
-To build it here, install GCC 12 or later, CMake 3.25, Boost 1.81, OpenSSL 3, CAF 0.17.6, Node.js 18
+To build it here, install GCC 16, CMake 4.4, Boost 1.81, OpenSSL 3, CAF 0.17.6, Node.js 26
 with npm, and your distribution's equivalents of these Debian packages:
 
 $(wanted "${@:2}" | awk '{ print $NF }' | sort -u | xargs | fold -s -w 96 | sed 's/^/    /; s/ *$//')

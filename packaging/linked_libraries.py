@@ -26,12 +26,18 @@ LIBRARIES = {
     "librocksdb-dev": r" rocksdb::",
     "libsimdjson-dev": r" simdjson::",
     "libsnappy-dev": r" snappy::",
-    "libstdc++-12-dev": r" __cxa_throw$",
     "libyaml-cpp-dev": r" YAML::",
     "libzstd-dev": r" ZSTD_",
     "prometheus-cpp-dev": r" prometheus::",
     "zlib1g-dev": r" (in|de)flateEnd$",
 }
+# The standard library comes with the compiler, which is not Debian's.
+STANDARD_LIBRARY = r" __cxa_throw$"
+STANDARD_LIBRARY_NOTICE = """The programs contain parts of libstdc++, the C++ standard library of GCC.
+Copyright: Free Software Foundation, Inc.
+License: GNU General Public License, version 3 or later, with the GCC Runtime Library Exception, version 3.1
+https://www.gnu.org/licenses/gcc-exception-3.1.html
+"""
 SHARED = {"libcryptsetup-dev", "libssl-dev", "libtss2-dev"}
 PART_OF_BOOST = "libboost-json1.81-dev"
 
@@ -53,10 +59,13 @@ def is_program(file: pathlib.Path) -> bool:
         return content.read(4) == b"\x7fELF"
 
 
-def compiled_into(folder: pathlib.Path) -> list[str]:
-    """Returns the Debian packages of the libraries that the programs below the folder contain."""
-    symbols = "".join(output_of("nm", "--defined-only", "--demangle", file)
-                      for file in folder.rglob("*") if is_program(file))
+def symbols_below(folder: pathlib.Path) -> str:
+    return "".join(output_of("nm", "--defined-only", "--demangle", file)
+                   for file in folder.rglob("*") if is_program(file))
+
+
+def defining(symbols: str) -> list[str]:
+    """Returns the Debian packages of the libraries that some of these symbols belong to."""
     return [name for name, pattern in LIBRARIES.items() if re.search(pattern, symbols, re.MULTILINE)]
 
 
@@ -65,12 +74,16 @@ def record(package: str) -> None:
     staged = pathlib.Path("debian", package)
     licenses = staged / "usr/share/doc" / package / "third-party"
     sources = set()
-    for library in compiled_into(staged):
+    symbols = symbols_below(staged)
+    licenses.mkdir(parents=True, exist_ok=True)
+    if re.search(STANDARD_LIBRARY, symbols, re.MULTILINE):
+        sources.add(f"{sbom.COMPILER} (= {output_of('g++', '-dumpfullversion').strip()})")
+        (licenses / f"{sbom.COMPILER}.txt").write_text(STANDARD_LIBRARY_NOTICE)
+    for library in defining(symbols):
         # A cross build has the library for two processors, in the same version.
         source, version = output_of("dpkg-query", "--show", "--showformat",
                                     "${source:Package} ${source:Version}\n", library).split()[:2]
         sources.add(f"{source} (= {version})")
-        licenses.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(f"/usr/share/doc/{library}/copyright", licenses / f"{source}.txt")
     with open(f"debian/{package}.substvars", "a", encoding="utf-8") as variables:
         print(f"custos:Static-Built-Using={', '.join(sorted(sources))}", file=variables)

@@ -21,6 +21,7 @@ CONSOLE_LOCK = CONTROL.parents[1] / "console" / "package-lock.json"
 NAMESPACE = "https://custos.example/spdx"
 DOCUMENT = "SPDXRef-DOCUMENT"
 NAME = r"[a-z0-9][a-z0-9+.-]+"  # of a package: Debian Policy 5.6.1
+COMPILER = "gcc"  # the one entry of Static-Built-Using that is no source package of Debian
 
 Element = dict[str, typing.Any]
 
@@ -102,9 +103,16 @@ def relation(one: str, kind: str, other: str) -> Element:
     return {"spdxElementId": one, "relationshipType": kind, "relatedSpdxElement": other}
 
 
+def standard_library(version: str) -> Element:
+    one = element(COMPILER, version, "Free Software Foundation", "GPL-3.0-or-later WITH GCC-exception-3.1")
+    one["externalRefs"][0]["referenceLocator"] = f"pkg:generic/{COMPILER}@{version}"
+    return one
+
+
 def in_its_programs(package: dict[str, str], distribution: str) -> list[Element]:
     """Returns the source packages of the libraries that linked_libraries.py found in the programs."""
-    return [element(name, version, "Debian", "NOASSERTION", arch="source", distro=distribution)
+    return [standard_library(version) if name == COMPILER
+            else element(name, version, "Debian", "NOASSERTION", arch="source", distro=distribution)
             for name, version in exact_versions(package.get("Static-Built-Using", "")).items()]
 
 

@@ -12,10 +12,8 @@ add_executable(custos_allocation_tests ${allocation_sources})
 target_link_libraries(custos_allocation_tests PRIVATE custos_test_folders custos_kmip_codec
   GTest::gtest_main)
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
-  # ThreadSanitizer's operator new cannot be replaced, only left out, which Clang 14 does only when it
-  # links as for C. It still sees malloc.
-  target_link_options(custos_allocation_tests PRIVATE --driver-mode=gcc)
-  target_link_libraries(custos_allocation_tests PRIVATE stdc++ m)
+  # ThreadSanitizer's operator new cannot be replaced, only left out. It still sees malloc.
+  target_link_options(custos_allocation_tests PRIVATE -fno-sanitize-link-c++-runtime)
 endif()
 gtest_discover_tests(custos_allocation_tests PROPERTIES LABELS unit DISCOVERY_TIMEOUT 60)
 

@@ -20,12 +20,10 @@ import tempfile
 BUILD = pathlib.Path("build/lint")
 TOOLS = BUILD / ".ci/lint"
 CLEAN = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache"), "custos-lint")
-# Where C++20's modules are on, clang-tidy 14 preprocesses each file a second time.
-COMPILER_OPTIONS = ("-include-pch", str(TOOLS.resolve() / "libraries.pch"), "-fPIC",
-                    "-Xclang", "-fno-cxx-modules")
-TIDY = ("clang-tidy", "--quiet", "-p", str(BUILD), f"--load={TOOLS}/libskip_libraries.so",
-        "--checks=custos-skip-libraries", *(f"--extra-arg={option}" for option in COMPILER_OPTIONS))
-SETTINGS = (".clang-tidy", ".ci/lint/libraries.hpp", ".ci/lint/skip_libraries.cpp")
+COMPILER_OPTIONS = ("-include-pch", str(TOOLS.resolve() / "libraries.pch"), "-fPIC")
+TIDY = ("clang-tidy-22", "--quiet", "-p", str(BUILD),
+        *(f"--extra-arg={option}" for option in COMPILER_OPTIONS))
+SETTINGS = (".clang-tidy", ".ci/lint/libraries.hpp")
 FILES_BETWEEN_REPORTS = 50
 
 
@@ -43,7 +41,7 @@ def includes_of(entries: list[dict[str, str]]) -> dict[str, list[str]]:
     with tempfile.NamedTemporaryFile("w", suffix=".json") as database:
         json.dump(entries, database)
         database.flush()
-        rules = output_of("clang-scan-deps-14", "--compilation-database", database.name)
+        rules = output_of("clang-scan-deps-22", "--compilation-database", database.name)
     # Rules of make: the object, a colon, the source, its headers.
     read = (shlex.split(rule)[1:] for rule in re.sub(r"\\\n", " ", rules).splitlines())
     return {files[0]: files for files in read}
@@ -54,7 +52,7 @@ def verdicts_of(files: list[str]) -> dict[str, pathlib.Path]:
     database = {entry["file"]: entry for entry in json.loads((BUILD / "compile_commands.json").read_text())}
     entries = [database[os.path.abspath(file)] for file in files]
     includes = includes_of(entries)
-    common = [output_of("clang-tidy", "--version").splitlines()[0], *TIDY, *map(digest_of, SETTINGS)]
+    common = [output_of(TIDY[0], "--version").splitlines()[0], *TIDY, *map(digest_of, SETTINGS)]
     verdicts = {}
     for file, entry in zip(files, entries):
         key = "\n".join([*common, entry["command"], *map(digest_of, includes[entry["file"]])])

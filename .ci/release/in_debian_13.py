@@ -1,5 +1,6 @@
 """Runs `./dev demo` or `./dev package` on a copy of this tree in a fresh Debian 13 root. The root has no
-build tools, so this also checks that ./dev installs all it needs. Only caches are kept for the next run."""
+build tools, only micromamba, so this also checks that ./dev installs all it needs. Only caches are kept for
+the next run."""
 
 import argparse
 import os
@@ -47,6 +48,8 @@ def run_in(root: pathlib.Path, script: str) -> int:
     policy.write_text("#!/bin/sh\nexit 101\n", encoding="ascii")
     policy.chmod(0o755)
     shutil.copy("/etc/hosts", root / "etc/hosts")
+    if micromamba := shutil.which("micromamba"):
+        shutil.copy(micromamba, root / "usr/local/bin")
     environment = {name: os.environ[name] for name in NETWORK_VARIABLES if name in os.environ}
     environment.update(DEBIAN_FRONTEND="noninteractive", LANG="C.UTF-8", PYTHONUNBUFFERED="1")
     if certificates := os.environ.get("NODE_EXTRA_CA_CERTS"):

@@ -4,9 +4,6 @@
 // Thread rule: a coroutine begins on the thread that starts it and goes on where the answer that it
 // awaited came, so it is never on two threads at once. What blocks that thread is forbidden there
 // as in a callback.
-//
-// GCC 12 refuses a braced list in the same expression as co_await, and destroys twice what such an
-// expression makes by "a ? b : c" or of an aggregate: each gets a line of its own.
 
 #include "messages/error.hpp"
 

@@ -216,7 +216,6 @@ answer connection::no_answer() {
 task<answer> connection::ask(std::string_view request) {
   if (is_open() && ended_by_server())
     close();
-  // Not in one condition: GCC 12 destroys what co_await gives there even if it was not reached.
   if (!is_open()) {
     const auto why = co_await open();
     if (!why.empty())

@@ -21,13 +21,15 @@ using audit::logged_change;
 result<void> read_access_changes(const audit_source& from, const std::string& name,
                                  std::vector<logged_change>& out) {
   const auto node = audit::node_of_log(from.name);
-  const std::vector<audit::record_query> queries =
-      node.empty() ? std::vector<audit::record_query>{{.actor = name},
-                                                      {.action = "user.*"},
-                                                      {.action = "custos:Backups.*"},
-                                                      {.action = "custos:SignIn.*"},
-                                                      {.action = "custos:Administrators.*"}}
-                   : std::vector<audit::record_query>{{.action = "cluster.*"}};
+  std::vector<audit::record_query> queries;
+  if (node.empty()) {
+    queries.push_back({.actor = name});
+    for (const auto* action :
+         {"user.*", "custos:Backups.*", "custos:SignIn.*", "custos:Administrators.*"})
+      queries.push_back({.action = action});
+  } else {
+    queries.push_back({.action = "cluster.*"});
+  }
   for (const auto& query : queries)
     CUSTOS_CHECK(read_all(from, query, [&](const std::string& line) -> result<bool> {
       CUSTOS_TRY(const auto logged, audit::record_of(line));

@@ -19,7 +19,7 @@ LIBRARIES = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64
              "libtss2-esys.so.0", "libtss2-mu.so.0", "libtss2-rc.so.0", "libtss2-tctildr.so.0"}
 VERSIONS_MAX = {"GLIBC": (2, 34), "GCC": (11, 0), "OPENSSL": (3, 0, 0), "CRYPTSETUP": (2, 4)}
 HOST_BYTES_MAX = 30_000_000
-IN_ALL = {"boost1.81", "bzip2", "cli11", "gcc-12", "libzstd", "lz4", "rocksdb", "simdjson", "snappy", "zlib"}
+IN_ALL = {"boost1.81", "bzip2", "cli11", "gcc", "libzstd", "lz4", "rocksdb", "simdjson", "snappy", "zlib"}
 LINKED = {"custos": IN_ALL | {"libarchive", "xz-utils", "yaml-cpp"},
           "custos-host": IN_ALL | {"actor-framework", "prometheus-cpp"},
           "custos-node": IN_ALL | {"actor-framework", "jemalloc", "libarchive", "nghttp2", "prometheus-cpp",

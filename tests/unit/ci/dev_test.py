@@ -52,6 +52,7 @@ class Arguments(unittest.TestCase):
         shutil.copytree(TREE / ".ci/release", self.tree / ".ci/release")
         scripts = {"packaging/install-dependencies.sh": "", "build/release/build.ninja": "", "bin/ninja": "",
                    "packaging/formats/build.py": "", ".gitignore": "build/", "source": "",
+                   "packaging/toolchain.sh": "",
                    "packaging/build-debs.sh": "echo built; [ ! -e build/edit ] || echo >>source\n"
                                               'cd "$2"; touch a.deb a.rpm a.tar.gz apt',
                    "bin/dpkg-deb": "mkdir -p root/usr; cd root/usr; mkdir -p bin share libexec/custos\n"
@@ -69,8 +70,17 @@ class Arguments(unittest.TestCase):
             self.add_script(name, "changed")
         self.assertIn("files changed while", self.dev("package", code=1))
 
+    def test_an_outdated_tool_is_named_before_anything_is_installed(self):
+        self.add_script("bin/cmake", "echo cmake version 3.25.1")
+        self.add_script("packaging/install-dependencies.sh", "exit 1")
+        shutil.copy(TREE / "packaging/toolchain.sh", self.tree / "packaging")
+        self.enterContext(mock.patch.dict(os.environ, CUSTOS_NO_INSTALL="1",
+                                          PATH=f"{self.tree}/bin:{os.environ['PATH']}"))
+        self.assertIn("in the PATH, but cmake is version 3.25.1. Install", self.dev("demo", code=69))
+
     def test_progress_appears_while_the_build_runs(self):
         for name, script in (("packaging/install-dependencies.sh", ""), ("build/demo/build.ninja", ""),
+                             ("packaging/toolchain.sh", ""),
                              ("bin/ninja", "echo '[1/2] Building'; read -r _")):
             self.add_script(name, script)
         with subprocess.Popen([self.tree / "dev", "demo"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,

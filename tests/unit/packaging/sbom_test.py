@@ -56,7 +56,7 @@ class Build(unittest.TestCase):
         for name, depends in DEPENDS.items():
             control = self.folder / name / "DEBIAN" / "control"
             control.parent.mkdir(parents=True)
-            linked = "Static-Built-Using: headers (= 2.1+ds-1)\n" if name == "thing" else ""
+            linked = "Static-Built-Using: gcc (= 16.2.0), headers (= 2.1+ds-1)\n" if name == "thing" else ""
             control.write_text(f"Package: {name}\nVersion: 0.1.0\nArchitecture: all\n{linked}"
                                f"Maintainer: Us <us@thing.example>\nDepends: {depends}\nDescription: thing\n")
             subprocess.run(["dpkg-deb", "--root-owner-group", "--build", self.folder / name, self.folder],
@@ -81,6 +81,7 @@ class Build(unittest.TestCase):
             ("thing-server", "DEPENDS_ON", "thing"),
             ("thing-server", "DEPENDS_ON", "sysusers"),
             *(("DOCUMENT", "DESCRIBES", one) for one in DEPENDS),
+            ("thing", "STATIC_LINK", "gcc"),
             ("thing", "STATIC_LINK", "headers"),
             *(("libheaders-dev", "BUILD_DEPENDENCY_OF", one) for one in DEPENDS),
             *(("libshared-dev", "BUILD_DEPENDENCY_OF", one) for one in DEPENDS),
@@ -90,7 +91,8 @@ class Build(unittest.TestCase):
         content = self.written()
         packages = {one["name"]: one for one in content["packages"]}
         self.assertEqual(set(packages), {*DEPENDS, "g++", "libheaders-dev", "libshared-dev", "libshared1",
-                                         "libstdc++6", "sysusers", "headers"})
+                                         "libstdc++6", "sysusers", "headers", "gcc"})
+        self.assertEqual(packages["gcc"]["externalRefs"][0]["referenceLocator"], "pkg:generic/gcc@16.2.0")
         self.assertEqual(packages["headers"]["externalRefs"][0]["referenceLocator"],
                          "pkg:deb/debian/headers@2.1%2Bds-1?arch=source&distro=bookworm")
         references = [one["SPDXID"] for one in content["packages"]]

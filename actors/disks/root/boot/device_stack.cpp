@@ -152,10 +152,11 @@ mapping_groups groups_below(const std::vector<sys_path>& devices, bool redundant
     if (failed || depth > stack_depth_max)
       continue;
     const auto mapping = luks_mapping_at(device);
-    const auto found =
-        mapping && accept(*mapping)
-            ? mapping_groups(1, std::vector<luks_mapping>(1, *mapping))
-            : groups_below(devices_below(device), is_redundant(device), accept, depth + 1);
+    mapping_groups found;
+    if (mapping && accept(*mapping))
+      found.emplace_back().push_back(*mapping);
+    else
+      found = groups_below(devices_below(device), is_redundant(device), accept, depth + 1);
     for (const auto& group : found) {
       if (groups.empty() || !redundant)
         groups.emplace_back();
