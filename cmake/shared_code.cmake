@@ -24,7 +24,7 @@ function(custos_use_headers target shared)
     # The header is precompiled as for a library.
     set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
     target_compile_options(${target} PRIVATE -fPIC)
-  elseif(ARGN)
+  elseif(ARGN AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
     target_precompile_headers(${target} REUSE_FROM ${ARGN})
   endif()
 endfunction()
