@@ -58,6 +58,9 @@ if(CUSTOS_UNITY)
   target_compile_options(custos_options INTERFACE -Wno-shadow
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endif()
+# In a loop such as `for (auto x : f(a || make()))`, GCC 16.2 destroys the result of make() even if it never
+# called it. The option restores the lifetimes of C++20, which are compiled correctly.
+target_compile_options(custos_options INTERFACE "$<$<CXX_COMPILER_ID:GNU>:-fno-range-for-ext-temps>")
 # Nothing replaces our functions when a program is loaded, and those of libraries are bound at once.
 target_compile_options(custos_options INTERFACE
   "$<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition;-fno-plt>")

@@ -13,5 +13,6 @@ execute_process(COMMAND g++ -print-file-name=libstdc++.so OUTPUT_VARIABLE custos
 file(REAL_PATH "${custos_standard_library}" custos_standard_library)
 cmake_path(GET custos_standard_library PARENT_PATH custos_standard_library_folder)
 if(NOT custos_standard_library_folder MATCHES "^/usr/lib" AND (CUSTOS_TESTS OR NOT CUSTOS_STATIC))
-  add_link_options("LINKER:-rpath,${custos_standard_library_folder}")
+  # With the newer tag, a test can still choose other libraries.
+  add_link_options("LINKER:--enable-new-dtags,-rpath,${custos_standard_library_folder}")
 endif()
