@@ -3,6 +3,10 @@
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CUSTOS_SHARED_CODE)
   set(CMAKE_CXX_COMPILER_LAUNCHER "${CCACHE}")
+  # ccache does not recognise GCC behind a script named c++, and would then share no precompiled header.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_COMPILERTYPE=gcc)
+  endif()
 endif()
 
 # The files of a batch share their template instantiations, which cost more than optimising does.
