@@ -24,6 +24,8 @@ LINKED = {"custos": IN_ALL | {"libarchive", "xz-utils", "yaml-cpp"},
           "custos-host": IN_ALL | {"actor-framework", "prometheus-cpp"},
           "custos-node": IN_ALL | {"actor-framework", "jemalloc", "libarchive", "nghttp2", "prometheus-cpp",
                                    "protozero", "xz-utils"}}
+# A cross build uses Clang, which leaves symbols of these libraries in the programs too.
+LINKED_BY_CLANG = {"custos": {"protozero"}}
 
 
 def output_of(*command):
@@ -92,7 +94,8 @@ class Programs(unittest.TestCase):
                     linked = {one["relatedSpdxElement"].removeprefix("SPDXRef-") for one in relations
                               if one["spdxElementId"] == f"SPDXRef-{package}"
                               and one["relationshipType"] == "STATIC_LINK"}
-                    self.assertEqual(linked, expected)
+                    more = set() if architecture == self.native else LINKED_BY_CLANG.get(package, set())
+                    self.assertEqual(linked, expected | more)
                     licenses = (root / "usr/share/doc" / package / "third-party").iterdir()
                     self.assertEqual({one.name.split(".txt")[0] for one in licenses}, linked)
 
