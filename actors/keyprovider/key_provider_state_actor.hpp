@@ -37,9 +37,10 @@ struct rewrap_batch {
   std::string primary_key_id; ///< the present one
   std::vector<rewrap_item> items;
   std::vector<rewrapped_key> outcomes;
-  std::vector<bool> settled; ///< which of them count
-  std::int64_t started = 0;  ///< unix seconds
-  std::size_t next = 0;      ///< the first item that was not begun
+  std::vector<std::string> key_ids; ///< One for each item. It is empty unless that was opened.
+  std::vector<bool> settled;        ///< which of them count
+  std::int64_t started = 0;         ///< unix seconds
+  std::size_t next = 0;             ///< the first item that was not begun
   std::size_t running = 0;
   bool only_reports = false; ///< As in rewrap_keys.
   bool stepping = false;     ///< whoever is on the stack goes on by itself

@@ -452,9 +452,14 @@ std::string key_id_in(std::string_view detail) {
   constexpr std::string_view revoked = "key-revoked: the key ";
   constexpr std::string_view digest = "key=";
   constexpr std::string_view registered = " key-id=";
+  constexpr std::string_view reported = "reported by the host: at=";
   std::string_view id;
   if (detail.starts_with(revoked)) {
     id = detail.substr(revoked.size(), id_digits);
+  } else if (detail.starts_with(reported)) {
+    const auto rest = detail.substr(std::min(detail.find(' ', reported.size()), detail.size()));
+    if (rest.starts_with(registered))
+      id = rest.substr(registered.size(), id_digits);
   } else if (detail.starts_with(digest)) {
     // A record from before the register has only the digest of the ciphertext.
     const auto at = detail.rfind(registered);

@@ -8,6 +8,7 @@
 
 #include "messages/protocol/keyprovider/register/key_label.hpp"
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 namespace custos::keyprovider {
@@ -81,13 +82,15 @@ std::string outcome_of(const rewrap_batch& b) {
 /// A record for each event that the host reports.
 std::vector<audit_record> reports_of(const rewrap_batch& b) {
   std::vector<audit_record> out;
-  for (const auto& item : b.items)
+  for (const auto& [item, key_id] : std::views::zip(b.items, b.key_ids))
     for (const auto& event : item.events) {
       const auto parsed = parse_ciphertext(item.ciphertext);
       auto& record = out.emplace_back(b.job->record);
       record.action = "key." + event.what;
       record.outcome = "ok";
+      // The id comes first, because the host has written the rest if the ciphertext was not opened.
       record.detail = "reported by the host: at=" + timestamp(event.at) +
+                      (key_id.empty() ? "" : " key-id=" + key_id) +
                       (parsed ? " " + key_detail(parsed->identity, item.ciphertext) : "");
     }
   return out;
@@ -118,6 +121,7 @@ caf::result<keys_rewrapped> key_provider_actor::on_rewrap(const rewrap_keys& cal
     b->items = call.items;
     b->only_reports = call.only_reports;
     b->outcomes.resize(call.items.size());
+    b->key_ids.resize(call.items.size());
     b->settled.resize(call.items.size());
     b->started = deps_.now();
     // Whatever the key servers do: what is done by then is answered, before the caller gives up.
@@ -211,6 +215,7 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
     const auto id = deps_.fast_path->unrevoked_id(*b->job, what->parsed.identity, *key);
     if (!id)
       return settle(b, i, {{}, false, id.failure()}, refusal_detail(id.failure()));
+    b->key_ids[i] = *id;
     deps_.fast_path->count_use(*what, counted_use::rewrap, deps_.now());
     if (const auto noted = deps_.fast_path->register_key(*b->job, key_sighting::verified, *id,
                                                          what->parsed.identity, b->items[i]);
@@ -250,6 +255,7 @@ void key_provider_actor::leave_unchanged(const batch_ptr& b, std::size_t i, key_
           const bool gives_up = b->only_reports && decode_key_label(b->items[i].label).is_given_up;
           CUSTOS_TRY(auto id, gives_up ? deps_.fast_path->id_of(identity, *key)
                                        : deps_.fast_path->unrevoked_id(*b->job, identity, *key));
+          b->key_ids[i] = id;
           return deps_.fast_path->register_key(*b->job, key_sighting::verified, std::move(id),
                                                identity, b->items[i]);
         };

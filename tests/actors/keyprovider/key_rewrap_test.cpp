@@ -131,6 +131,20 @@ TEST_F(key_rewrap_test, grants_days_only_for_a_key_that_opens) {
   EXPECT_EQ(renewal(), std::pair(0U, true));
 }
 
+TEST_F(key_rewrap_test, the_record_of_a_reported_use_names_the_key) {
+  vault().limits.days_without_node = 7;
+  begin();
+  auto items = made(1);
+  const auto id = last_record().detail.substr(last_record().detail.rfind(" key-id="));
+  items[0].events.push_back({opened_without_node, 0});
+  ASSERT_TRUE(rewrap(items));
+  const auto use =
+      std::ranges::find(audit->records, "key.opened-without-node", &audit_record::action);
+  ASSERT_NE(use, audit->records.end());
+  EXPECT_TRUE(use->detail.starts_with("reported by the host: at=1970-01-01T00:00:00Z" + id))
+      << use->detail;
+}
+
 TEST_F(key_rewrap_test, moves_from_the_server_to_here_and_back) {
   begin();
   const auto items = made(2);

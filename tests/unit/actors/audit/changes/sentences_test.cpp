@@ -94,6 +94,9 @@ TEST(sentences, prefer_the_id_of_a_key_to_the_digest_of_its_ciphertext) {
   EXPECT_EQ(key_id_in("key=" + digest + " primary-key=1"), digest);
   EXPECT_EQ(key_id_in("key=" + digest + " primary-key=1 key-id=" + id), id);
   EXPECT_EQ(key_id_in("key-revoked: the key " + id + " is revoked"), id);
+  EXPECT_EQ(key_id_in("reported by the host: at=1 key-id=" + id + " key=" + digest), id);
+  EXPECT_EQ(key_id_in("reported by the host: at=1 key=" + digest + " key-id=" + id), "");
+  EXPECT_EQ(key_id_in("reported by the host: at=1"), "");
   EXPECT_EQ(key_id_in("there is no provider key-id=" + id), "");
 }
 

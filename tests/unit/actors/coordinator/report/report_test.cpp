@@ -108,12 +108,12 @@ TEST(report, lists_a_key_that_a_host_has_opened_from_its_tpm) {
   audit::chain_head head;
   const std::string id(32, 'a');
   auto line = audit::next_line({"web-1", "", "key.opened-without-node", "root", "ok",
-                                "reported by the host: at=2027-01-05T19:36:57Z key=" + id},
+                                "reported by the host: at=2027-01-05T19:36:57Z key-id=" + id},
                                1000, head);
   line.pop_back();
   EXPECT_TRUE(review.follow(line));
   EXPECT_TRUE(findings.openings.contains(
-      {"", "root", "web-1", "opened from its TPM, as the host reports"}));
+      {id, "root", "web-1", "opened from its TPM, as the host reports"}));
 }
 
 } // namespace custos::coordinator
