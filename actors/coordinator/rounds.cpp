@@ -93,8 +93,8 @@ void rounds::run() {
   for (const auto& cluster : in_.known->clusters())
     start_on_actor(in_, in_.following.catch_up(cluster.id));
   start_reading(in_, sample_host_states(in_));
-  start_on_actor(in_, repeat_withdrawals());
-  start_on_actor(in_, follow_key_lists(in_));
+  start_on_actor(in_, repeat_withdrawal(in_.own->connection_name));
+  start_on_actor(in_, repeat_listed_withdrawals());
   start_reading(in_, follow_rekey(in_));
   if (++count_ % rounds_per_retirement == 0)
     retire_images(in_);
@@ -107,13 +107,20 @@ void rounds::run() {
 
 /// The nodes may have been away when a key was withdrawn, or may have been restored since. Every
 /// round tries again, so only the first of a series of failures gets a record.
-later<void> rounds::repeat_withdrawals() {
-  const auto& name = in_.own->connection_name;
+later<void> rounds::repeat_withdrawal(std::string name) {
   const auto sent = co_await send_withdrawn_keys(in_, name);
-  if (!std::exchange(has_withdrawal_failed_, !sent) && !sent)
+  if (sent)
+    failed_withdrawals_.erase(name);
+  else if (failed_withdrawals_.insert(name).second)
     in_.audit(
         audit_record{"coordinator", "", "custos:Coordinators.repeatWithdrawal", name, "", ""}.ended(
             sent));
+}
+
+later<void> rounds::repeat_listed_withdrawals() {
+  const auto owners = co_await follow_key_lists(in_);
+  for (const auto& owner : owners)
+    co_await repeat_withdrawal(owner);
 }
 
 later<void> rounds::complete_bindings() {

@@ -48,13 +48,14 @@ public:
   void run();
 
 private:
-  later<void> repeat_withdrawals();
+  later<void> repeat_withdrawal(std::string name);
+  later<void> repeat_listed_withdrawals();
   later<void> complete_bindings();
 
   const rooms& in_;
   unsigned count_ = 0;
   std::int64_t bindings_completed_at_;
-  bool has_withdrawal_failed_ = false;
+  std::set<std::string> failed_withdrawals_; ///< The names whose last attempt has failed.
   bool is_completing_bindings_ = false;
   std::map<std::string, std::set<std::string>> hosts_with_all_keys_; ///< By cluster.
 };

@@ -90,21 +90,16 @@ async<> read_key_lists(const rooms& in) {
   co_return out;
 }
 
-later<void> follow_key_lists(const rooms& in) {
+later<std::set<std::string>> follow_key_lists(const rooms& in) {
   const auto clusters = in.authorities.ids();
   [[maybe_unused]] const auto kept = in.access.keys->keep_only(clusters);
-  for (const auto& cluster : clusters) {
-    const auto list = co_await exchange_key_list(in, cluster);
-    if (!list)
-      continue;
-    std::set<std::string> owners;
-    for (const auto& key : list->keys)
-      if (is_withdrawn_here(in, key))
-        owners.insert(key.owner);
-    for (const auto& owner : owners) {
-      [[maybe_unused]] const auto sent = co_await send_withdrawn_keys(in, owner);
-    }
-  }
+  std::set<std::string> owners;
+  for (const auto& cluster : clusters)
+    if (const auto list = co_await exchange_key_list(in, cluster))
+      for (const auto& key : list->keys)
+        if (is_withdrawn_here(in, key))
+          owners.insert(key.owner);
+  co_return owners;
 }
 
 std::vector<accepted_key> current_keys(const rooms& in, const std::string& cluster) {

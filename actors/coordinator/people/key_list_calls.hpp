@@ -17,9 +17,9 @@ async<protocol::key_list> exchange_key_list(const rooms& in, std::string cluster
 /// Reads the lists of all trust authority clusters. Fails if one of them cannot be read.
 async<> read_key_lists(const rooms& in);
 
-/// Exchanges all lists, and repeats each withdrawal of a key that the nodes still list. It must
-/// start on the actor. A failure is left to the next round.
-later<void> follow_key_lists(const rooms& in);
+/// Exchanges all lists, and returns the owners of the withdrawn keys that the nodes still list. It
+/// must start on the actor. A failure is left to the next round.
+later<std::set<std::string>> follow_key_lists(const rooms& in);
 
 /// Returns the keys of the coordinator's copy that the coordinator has not withdrawn itself.
 std::vector<accepted_key> current_keys(const rooms& in, const std::string& cluster);

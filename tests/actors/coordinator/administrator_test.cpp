@@ -1,6 +1,7 @@
 // Who may call with a certificate: given, listed and taken away at coordinator and nodes.
 
 #include "actors/coordinator/rounds.hpp"
+#include "messages/protocol/key_list.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 #include <algorithm>
@@ -162,6 +163,32 @@ TEST_F(administrator_test, a_withdrawal_that_cannot_be_repeated_gets_one_record_
   EXPECT_EQ(records_after_round(true), 1);
   EXPECT_EQ(records_after_round(false), 1);
   EXPECT_EQ(records_after_round(true), 2);
+}
+
+TEST_F(administrator_test, a_persons_key_that_the_nodes_do_not_withdraw_gets_one_record) {
+  const std::string key_id(64, 'a');
+  withdrawal ended;
+  ended.name = "alice";
+  ended.keys = {key_id};
+  ASSERT_TRUE(certified->withdraw(ended));
+  protocol::key_list list{.is_kept = true};
+  list.keys.push_back({protocol::accepted_key_name("alice", key_id), "alice", key_id});
+  for (const auto& id : nodes()) {
+    at(id).instead[std::string("GET ") + protocol::key_list_path] =
+        json_answer(bj::serialize(protocol::encode(list)));
+    at(id).instead["PUT /config/v1/withdrawals/alice"] = json_answer("{}", 503);
+  }
+  coordinator::rounds periodic(api->context());
+  for (int round = 0; round < 2; ++round) {
+    periodic.run();
+    run();
+  }
+  EXPECT_EQ(std::ranges::count_if(audit,
+                                  [](const audit_record& one) {
+                                    return one.action == "custos:Coordinators.repeatWithdrawal" &&
+                                           one.object == "alice";
+                                  }),
+            1);
 }
 
 } // namespace custos::test
