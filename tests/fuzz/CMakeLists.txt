@@ -16,6 +16,10 @@ file(GLOB vapi_sources CONFIGURE_DEPENDS "${coordinator}/vapi/*.cpp" "${coordina
 custos_library(fuzzed_vapi PUBLIC custos_serving SOURCES ${vapi_sources} "${coordinator}/api/canonical_name.cpp"
   "${coordinator}/api/documents.cpp" "${CMAKE_BINARY_DIR}/contract.cpp")
 target_link_libraries(vapi_fuzz PRIVATE fuzzed_vapi)
+custos_library(fuzzed_openid PUBLIC fuzzed_vapi SOURCES "${coordinator}/people/openid.cpp"
+  "${coordinator}/people/issuer_keys.cpp" "${coordinator}/people/privileges.cpp"
+  "${coordinator}/people/token_issuers.cpp")
+target_link_libraries(openid_fuzz PRIVATE fuzzed_openid)
 target_link_libraries(dataset_fuzz PRIVATE custos_zfs)
 target_link_libraries(kubernetes_fuzz PRIVATE custos_integrations)
 target_link_libraries(transit_fuzz PRIVATE custos_integrations)
