@@ -7,6 +7,7 @@
 #include "cli/earlier/missing_routes.hpp"
 #include "cli/earlier/undescribed_approvals.hpp"
 #include "cli/hosts/host_answers.hpp"
+#include "cli/hosts/missed_keys.hpp"
 #include "cli/images/host_boots.hpp"
 #include "cli/readable.hpp"
 #include "messages/boot_ids.hpp"
@@ -42,6 +43,7 @@ result<protocol::host_report> settle_tpm(session& s, const approval_step& step) 
   if (admits) // Only the coordinator knows whether a forgotten host had another TPM, and then asks.
     s.remarks().has_consent = false;
   CUSTOS_TRY(const auto answer, post_for_host(s, step.host, admits ? "/admit" : "/replace-tpm"));
+  warn_of_missed_keys(s, answer, step.host, step.host);
   CUSTOS_TRY(status, attest_again(s, step.host));
   status.error = text_in(answer, "details").value_or(status.error);
   return status;

@@ -4,6 +4,7 @@
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/hosts/host_answers.hpp"
+#include "cli/hosts/missed_keys.hpp"
 #include "cli/hosts/untrusted_tpm.hpp"
 #include "cli/impact/host_exclusion_commands.hpp"
 #include "cli/warn.hpp"
@@ -126,6 +127,7 @@ result<void> replace_tpm(session& s, const tpm_arguments& a) {
              s.ask("POST", below(judged_hosts(s), "/" + segment(a.host) + "/replace-tpm")));
   if (!answer.is_object())
     return make_error(errc::malformed, "the coordinator answered without saying how it ended");
+  warn_of_missed_keys(s, answer, a.host, a.host);
   const auto& told = answer.get_object();
   const auto done = protocol::decode<protocol::tpm_replacement>(told);
   if (s.options().output == "json") {

@@ -7,6 +7,7 @@
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/hosts/host_answers.hpp"
+#include "cli/hosts/missed_keys.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/keys/key_commands.hpp"
 #include "cli/readable.hpp"
@@ -75,11 +76,7 @@ result<bj::value> give_keys_to_host(session& s, const give_keys_arguments& a) {
   CUSTOS_CHECK(announce_move(s, a));
   CUSTOS_TRY(auto answer, s.ask("POST", below(judged_hosts(s), "/" + segment(a.to) + "/keys"),
                                 bj::object{{"from", a.from}, {"move", a.move}, {"undo", a.undo}}));
-  if (member_of(answer, "may_miss_keys") != nullptr)
-    s.warn("this site was restored, and " + a.from +
-           " has not listed all of its keys, so those that it created after the backup may be left "
-           "out. Try each key on " +
-           a.to + "; a refusal has the command that adds it.");
+  warn_of_missed_keys(s, answer, a.from, a.to);
   const auto* const owners = member_of(answer, "owners");
   if (s.options().output == "json" || owners == nullptr || !owners->is_array())
     return answer;

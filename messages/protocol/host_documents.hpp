@@ -166,8 +166,9 @@ struct tpm_replacement {
   bool replaced = false;
   bool attested = false;
   std::optional<std::string> details = {};
+  std::optional<bool> may_miss_keys = {}; ///< A restored site may not know all keys of the host.
 };
-BOOST_DESCRIBE_STRUCT(tpm_replacement, (), (host, replaced, attested, details))
+BOOST_DESCRIBE_STRUCT(tpm_replacement, (), (host, replaced, attested, details, may_miss_keys))
 
 struct host_renaming {
   std::string host;

@@ -68,15 +68,19 @@ async<std::string> former_holder_with_tpm(const rooms& in, const call& c, const 
   co_return co_await other_host_with_tpm(c.nodes, host.id, tpm);
 }
 
+struct keys_for_new_tpm : planned_handover {
+  bool knows_all_keys = true; ///< It is false if a restore may have hidden some.
+};
+
 /// Plans to move the host's keys from the TPM that it is bound to, to the one that it has now. It
 /// does nothing if keys have no owners yet. It fails with the check "host-binding" if the new TPM
 /// is bound to another host.
-async<planned_handover> move_keys_to_new_tpm(const rooms& in, const call& c, const member& host,
+async<keys_for_new_tpm> move_keys_to_new_tpm(const rooms& in, const call& c, const member& host,
                                              const proved_tpm& tpm) {
   CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(c.nodes));
   CUSTOS_CO_TRY(const auto old_tpm, co_await bound_tpm(c.nodes, host.id));
   if (!has_owners || !old_tpm)
-    co_return planned_handover();
+    co_return keys_for_new_tpm();
   CUSTOS_CO_TRY(const auto ek, crypto::from_hex(tpm.keys.front()));
   if (tpm_id(ek) != *old_tpm) { // A TPM that was only cleared has the same endorsement key.
     CUSTOS_CO_TRY(const auto other, co_await other_host_with_tpm(c.nodes, host.id, tpm));
@@ -86,16 +90,19 @@ async<planned_handover> move_keys_to_new_tpm(const rooms& in, const call& c, con
       co_return taken;
     }
     key_giver from{*old_tpm};
-    // The host has just proved its new TPM, so it answers.
-    CUSTOS_CO_CHECK(co_await add_lost_generations(in, host.id, from));
-    co_return co_await plan_handover(c.nodes, from, tpm_id(ek), handover_kind::new_tpm);
+    CUSTOS_CO_TRY(const bool knows_all_keys, co_await add_lost_generations(in, host.id, from));
+    CUSTOS_CO_TRY(auto planned,
+                  co_await plan_handover(c.nodes, from, tpm_id(ek), handover_kind::new_tpm));
+    co_return keys_for_new_tpm{std::move(planned), knows_all_keys};
   }
-  co_return planned_handover();
+  co_return keys_for_new_tpm();
 }
 
 bj::object replacement_answer(const std::string& host, bool replaced, bool attested,
-                              const std::string& why) {
+                              const std::string& why, bool knows_all_keys = true) {
   protocol::tpm_replacement out{host, replaced, attested && why.empty()};
+  if (!knows_all_keys)
+    out.may_miss_keys = true;
   if (!why.empty())
     out.details = why;
   return protocol::encode(out);
@@ -107,6 +114,7 @@ async<reply> replace_tpm(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
   CUSTOS_CO_TRY(auto status, co_await attest_host(in, c, host));
   bool has_another = status.check == checks::host_binding;
+  bool knows_all_keys = true;
   if (!has_another) {
     CUSTOS_CO_TRY(const auto other, co_await former_holder_with_tpm(in, c, host, status.host));
     if (!other.empty())
@@ -123,6 +131,7 @@ async<reply> replace_tpm(const rooms& in, call& c) {
     if (!moved && moved.failure().check == checks::host_binding)
       co_return replacement_answer(host.id, false, false, moved.failure().message);
     CUSTOS_CO_CHECK(moved);
+    knows_all_keys = moved->knows_all_keys;
     // An agent that runs under another name is refused as unknown, and not for its TPM.
     has_another = has_another || (!known.binding.empty() && !known.is_bound_to(tpm));
     c.note_change("ek_spki_sha256", json::value_of(known.binding, "ek_spki_sha256"),
@@ -133,7 +142,8 @@ async<reply> replace_tpm(const rooms& in, call& c) {
     CUSTOS_CO_CHECK(co_await c.nodes.write_all(std::move(writes)));
     CUSTOS_CO_TRY(status, co_await attest_host(in, c, host));
   }
-  co_return replacement_answer(host.id, has_another, status.state == "attested", status.error);
+  co_return replacement_answer(host.id, has_another, status.state == "attested", status.error,
+                               knows_all_keys);
 }
 
 /// What a host says of itself if it is in a trusted cluster and can be reached; else empty.

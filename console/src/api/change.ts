@@ -8,21 +8,33 @@ export interface NumberedChange {
   tasks: string[];
 }
 
-let current: { headers: Record<string, string>; warnings: string[] } | undefined;
+interface Remarks {
+  /** The guard's warnings, which a confirmation has already shown. */
+  warnings: string[];
+  /** What only the outcome has revealed. */
+  cautions: string[];
+}
 
-/** Runs the calls of `work` as one change, and returns the warnings about it. */
-export async function asChange(isConfirmed: boolean, work: () => Promise<unknown>): Promise<string[]> {
-  const warnings: string[] = [];
-  current = { headers: { "Custos-Confirm": isConfirmed ? "yes" : "ask" }, warnings };
+let current: ({ headers: Record<string, string> } & Remarks) | undefined;
+
+/** Runs the calls of `work` as one change, and returns the remarks about it. */
+export async function asChange(isConfirmed: boolean, work: () => Promise<unknown>): Promise<Remarks> {
+  const remarks: Remarks = { warnings: [], cautions: [] };
+  current = { headers: { "Custos-Confirm": isConfirmed ? "yes" : "ask" }, ...remarks };
   try {
     await work();
-    return warnings;
+    return remarks;
   } finally {
     current = undefined;
   }
 }
 
 export const changeHeaders = (): Record<string, string> => current?.headers ?? {};
+
+/** Adds a sentence to the message that reports the success of the current change. */
+export function addCaution(sentence: string): void {
+  current?.cautions.push(sentence);
+}
 
 /** Takes the change's number and warnings from an answer. */
 export function noteChange({ headers }: Response): void {

@@ -3,6 +3,7 @@
 import { bytesOf, sha256Hex } from "../logic/bytes";
 import { tpmProblemOf } from "../logic/refusals";
 import { call, get } from "./client";
+import { handOver } from "./hand-over";
 import { authorityPath, hostPath, memberPath, OURS, ourAuthorityPath, query, step } from "./paths";
 import type { Host } from "./types";
 
@@ -52,8 +53,7 @@ export async function approveTpm(host: Host, digest: string, isBound: boolean): 
   let details: string | undefined;
   if (current.check === (isBound ? "host-binding" : "host-not-admitted")) {
     await checkedKey();
-    ({ details } = await call<{ details?: string }>(
-      "POST",
+    ({ details } = await handOver<{ details?: string }>(
       `${hostPath(host)}/${isBound ? "replace-tpm" : "admit"}`,
     ));
     current = await attestAgain(host);

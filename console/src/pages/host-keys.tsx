@@ -1,5 +1,6 @@
 import type { VNode } from "preact";
-import { call, get } from "../api/client";
+import { get } from "../api/client";
+import { handOver } from "../api/hand-over";
 import { hostPath, keysPath, query } from "../api/paths";
 import type { Host, HostFacts, KeyEntry, KeyPage } from "../api/types";
 import { sum } from "../logic/chart";
@@ -74,7 +75,7 @@ function TakeOver({ host }: { host: Host }): VNode {
       needs="TrustedAdmin.ManageKMSTrust"
       preview={preview}
       run={(form) =>
-        call("POST", `${hostPath(host)}/keys`, {
+        handOver(`${hostPath(host)}/keys`, {
           from: textIn(form, "from"),
           move: textIn(form, "move") === "true",
         })

@@ -1,5 +1,6 @@
 import type { VNode } from "preact";
 import { call, get } from "../api/client";
+import { handOver } from "../api/hand-over";
 import { CONTRACT, hostPath, step } from "../api/paths";
 import type { Host } from "../api/types";
 import { bytesOf, sha256Hex } from "../logic/bytes";
@@ -102,8 +103,7 @@ function TpmReplacement({ host, boundKey }: Props): VNode {
     );
   }
   async function replace(): Promise<void> {
-    const result = await call<{ replaced: boolean; attested: boolean; details?: string }>(
-      "POST",
+    const result = await handOver<{ replaced: boolean; attested: boolean; details?: string }>(
       `${hostPath(host)}/replace-tpm`,
     );
     const outcome = result.replaced ? `${host.host} has its keys on the new TPM, but is` : `${host.host} is`;

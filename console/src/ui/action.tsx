@@ -94,9 +94,9 @@ function Dialog({
     setError("");
     try {
       const isConfirmed = !!question || (!!preview && !isPartialPreview);
-      const warnings = await asChange(isConfirmed || !!statesEffect, () => run(given, setBusy));
+      const { warnings, cautions } = await asChange(isConfirmed || !!statesEffect, () => run(given, setBusy));
       dialog.current?.close();
-      tell([done, ...(isConfirmed ? [] : warnings)].join(" "));
+      tell([done, ...(isConfirmed ? [] : warnings), ...cautions].join(" "));
     } catch (failure) {
       if (failure instanceof ApiError && failure.check === "unconfirmed") setQuestion(failure.message);
       else setError(reasonOf(failure));
