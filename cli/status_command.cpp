@@ -87,7 +87,7 @@ result<judged_site> read_judged_site(session& s) {
   CUSTOS_TRY(const bool has_own_certificate, add_own_certificate(s, site));
   if (has_own_certificate)
     judge_again(site, "Certificates");
-  if (site.daily_backups && correct_secret_places(*site.daily_backups))
+  if (site.daily_backups && correct_secret_places(s, *site.daily_backups))
     judge_again(site, "Backup secret");
   auto& listed = out.answer[protocol::name_of<&protocol::overview::findings>].emplace_array();
   for (const auto& one : *site.findings)

@@ -69,6 +69,10 @@ result<std::vector<backup::addressee>> site_addressees(session& s, std::string f
     const bool has_moved = site_key && is_root_on_server() && !has_default_passphrase();
     CUSTOS_TRY(file,
                passphrase_file_named(has_moved ? manual_passphrase_name : backup_passphrase_name));
+    // Elsewhere, the file has always been a passphrase of its own.
+    if (is_root_on_server() && is_default_passphrase_outdated(site_key))
+      s.warn(file + " is not the site's recovery secret, but opens this backup too. If it may be "
+                    "stolen, move it away, delete this backup and make another");
   }
   std::vector<backup::addressee> out;
   if (!file.empty()) {

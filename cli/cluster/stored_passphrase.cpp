@@ -1,6 +1,7 @@
 #include "cli/cluster/stored_passphrase.hpp"
 
 #include "adapters/files/files.hpp"
+#include "cli/cluster/backup_files.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/setup/context.hpp"
 #include "cli/warn.hpp"
@@ -9,6 +10,8 @@
 namespace custos::cli {
 
 namespace {
+
+constexpr const char* retired_mark = "-until-";
 
 /// Returns the path of this file in the settings folder, or an empty text if it does not exist.
 std::string existing_setting(const char* name) {
@@ -52,13 +55,40 @@ bool has_default_passphrase() {
   return !existing_setting(backup_passphrase_name).empty();
 }
 
+result<crypto::key> key_of_passphrase(const std::string& file) {
+  CUSTOS_TRY(const auto passphrase, read_passphrase(file));
+  CUSTOS_CHECK(backup::check_passphrase(*passphrase));
+  return backup::recovery_key_of(*without_blanks(*passphrase));
+}
+
+bool is_default_passphrase_outdated(const crypto::key& site_key) {
+  const auto file = existing_setting(backup_passphrase_name);
+  if (file.empty() || !site_key)
+    return false;
+  const auto key = key_of_passphrase(file);
+  return key && key->public_pem() != site_key.public_pem();
+}
+
+bool has_retired_passphrase() {
+  const auto folder = settings_folder();
+  if (!folder)
+    return false;
+  const auto start = std::string(backup_passphrase_name) + retired_mark;
+  std::error_code unreadable;
+  for (std::filesystem::directory_iterator one(*folder, unreadable), end; one != end;
+       one.increment(unreadable))
+    if (one->path().filename().string().starts_with(start))
+      return true;
+  return false;
+}
+
 result<void> retire_default_passphrase() {
   for (const auto* const name : {backup_passphrase_name, manual_passphrase_name}) {
     const auto file = existing_setting(name);
     if (file.empty())
       continue;
     const auto kept =
-        file + "-until-" + backup_time_stamp() + "-" + crypto::hex(crypto::random_bytes(2));
+        file + retired_mark + backup_time_stamp() + "-" + crypto::hex(crypto::random_bytes(2));
     if (std::error_code failed; std::filesystem::rename(file, kept, failed), failed)
       return field_error(errc::storage_failure, file, failed.message());
     warn("The passphrase of earlier backups is now in " + kept + ". Move it to a safe place.");

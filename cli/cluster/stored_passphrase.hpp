@@ -1,6 +1,7 @@
 #pragma once
 // The files in the settings folder that hold a passphrase of backups for scripts.
 
+#include "adapters/crypto/crypto.hpp"
 #include "messages/error.hpp"
 
 #include <string>
@@ -21,6 +22,15 @@ result<std::string> passphrase_file_named(const char* name);
 std::string stored_passphrase_file();
 /// Returns whether the file of the default passphrase exists.
 bool has_default_passphrase();
+/// Returns the recovery key that the passphrase in this file gives. Fails if the file cannot be
+/// read, or has no valid passphrase.
+result<crypto::key> key_of_passphrase(const std::string& file);
+/// Returns whether the file of the default passphrase exists, and is known not to be the secret of
+/// `site_key`.
+bool is_default_passphrase_outdated(const crypto::key& site_key);
+/// Returns whether a default passphrase that retire_default_passphrase() has renamed is still
+/// there.
+bool has_retired_passphrase();
 /// Renames both files if they exist, so that no later backup uses them.
 result<void> retire_default_passphrase();
 

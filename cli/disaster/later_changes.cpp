@@ -180,6 +180,14 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
       // Even if the name was used again, the backup has the password of the person who was removed.
       out.removed_users.push_back(change.name());
       is_repeated = true;
+    } else if (change.action == "custos:Members.delete") {
+      // The host leaves the inventory again, unless it was let back in.
+      const auto decision = last.find("hosts/" + change.name());
+      is_repeated = decision != last.end() && state.snapshot()->hosts.contains(change.name()) &&
+                    changes[decision->second].member("removed").to == true;
+      if (is_repeated)
+        out.removed_hosts.emplace_back(change.object.substr(0, change.object.find('/')),
+                                       change.name());
     } else if (change.action == "custos:Administrators.accept") {
       // An invitation replaces a lost phone, whose codes must not work again. One in the second of
       // the backup may be in it, and is only listed.

@@ -14,6 +14,7 @@ struct repeated_changes {
   std::vector<std::string> removed_principals;
   std::vector<std::string> removed_users;
   std::vector<std::string> replaced_passwords; ///< The people who have accepted a later invitation.
+  std::vector<std::pair<std::string, std::string>> removed_hosts; ///< Each has its cluster first.
   std::vector<withdrawal> withdrawals;
   std::vector<std::string> without_tpm; ///< The hosts whose repeated quarantine may miss their TPM.
   bool undoes_rekey = false;

@@ -44,12 +44,6 @@ result<crypto::key> show_new_secret() {
   return backup::recovery_key_of(secret);
 }
 
-result<crypto::key> key_of_passphrase(const std::string& file) {
-  CUSTOS_TRY(const auto passphrase, read_passphrase(file));
-  CUSTOS_CHECK(backup::check_passphrase(*passphrase));
-  return backup::recovery_key_of(*without_blanks(*passphrase));
-}
-
 result<void> send_recovery_key(session& s, const crypto::key& key, bool is_in_file) {
   const bool is_stored_here = is_root_on_server() && is_in_file;
   CUSTOS_CHECK(s.ask("PUT",
@@ -108,7 +102,7 @@ result<crypto::key> read_recovery_key(session& s) {
 result<void> set_recovery_secret(session& s) {
   if (shows_secrets(s)) {
     CUSTOS_TRY(const auto key, show_new_secret());
-    return send_recovery_key(s, key, has_default_passphrase());
+    return send_recovery_key(s, key, false);
   }
   CUSTOS_TRY(const auto file, passphrase_file_named(backup_passphrase_name));
   CUSTOS_TRY(const auto key, key_of_passphrase(file));
@@ -142,13 +136,31 @@ result<protocol::daily_backups_overview> read_daily_backups(session& s) {
   return protocol::daily_backups_overview{!setting.recipient.empty(), std::move(setting.secret_on)};
 }
 
-bool correct_secret_places(protocol::daily_backups_overview& daily) {
+stored_secrets secrets_stored_here(const crypto::key& site_key) {
+  const bool is_outdated = is_default_passphrase_outdated(site_key);
+  return {has_default_passphrase() && !is_outdated, is_outdated || has_retired_passphrase()};
+}
+
+bool correct_secret_places(session& s, protocol::daily_backups_overview& daily) {
   if (!is_root_on_server())
     return false;
-  const bool was_listed = std::erase(daily.secret_on, runtime::machine_name()) != 0;
-  if (has_default_passphrase())
-    daily.secret_on.push_back(runtime::machine_name());
-  return was_listed != has_default_passphrase();
+  const auto name = runtime::machine_name();
+  // Deriving a key is slow, so a file that the coordinator knows as the secret is not read.
+  const bool must_read = has_default_passphrase() && !std::ranges::contains(daily.secret_on, name);
+  session asking(s.options()); // The exit code of a failure depends on the last call of `s`.
+  const auto site_key = must_read ? read_recovery_key(asking) : crypto::key();
+  if (!site_key)
+    return false;
+  const auto stored = secrets_stored_here(*site_key);
+  const auto correct = [&name](std::vector<std::string>& servers, bool belongs) {
+    const bool was_listed = std::erase(servers, name) != 0;
+    if (belongs)
+      servers.push_back(name);
+    return was_listed != belongs;
+  };
+  daily.former_secret_on = daily.former_secret_on.value_or(std::vector<std::string>());
+  const bool has_changed = correct(daily.secret_on, stored.has_current);
+  return correct(*daily.former_secret_on, stored.has_former) || has_changed;
 }
 
 void add_enable_backups_command(command_set& commands, CLI::App* group) {

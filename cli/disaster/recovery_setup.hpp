@@ -23,8 +23,16 @@ result<void> replace_exposed_secret(session& s);
 /// Returns whether daily backups are on, and which servers store the secret.
 result<protocol::daily_backups_overview> read_daily_backups(session& s);
 
+struct stored_secrets {
+  bool has_current = false; ///< The default passphrase is the recovery secret, or cannot be read.
+  bool has_former = false;  ///< Another passphrase of backups is stored under that name, or was.
+};
+/// Returns which secrets the settings folder has. Without a `site_key`, the default passphrase
+/// counts as the recovery secret.
+stored_secrets secrets_stored_here(const crypto::key& site_key);
+
 /// The coordinator learns only at night that the secret has left a server, so root on a server
-/// looks itself. Returns whether that has changed the list.
-bool correct_secret_places(protocol::daily_backups_overview& daily);
+/// looks itself. Returns whether that has changed a list.
+bool correct_secret_places(session& s, protocol::daily_backups_overview& daily);
 
 } // namespace custos::cli

@@ -65,6 +65,7 @@ void mark_secret_as_lost(coordinator::recovery_setting& setting) {
   constexpr std::string_view mark = "the lost ";
   for (const auto& server : std::exchange(setting.secret_on, {}))
     setting.secret_on.insert(server.starts_with(mark) ? server : std::string(mark) + server);
+  setting.former_secret_on.clear();
 }
 
 result<std::shared_ptr<rocksdb::kv_store>>
@@ -139,6 +140,10 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
       if (service.trust_authority_cluster == out.cluster)
         out.old_names.push_back(service.hostname);
   CUSTOS_CHECK(known->add_member({node.name, out.cluster, node.url, node.ca_pem}));
+  for (const auto& [cluster, host] : later.removed_hosts)
+    if (known->cluster(cluster, coordinator::cluster_type::trusted) &&
+        std::ranges::contains(known->members(cluster), host, &coordinator::member::id))
+      CUSTOS_CHECK(known->remove_member(cluster, host));
   CUSTOS_CHECK(known->change_id()); // Hosts may have later revisions than the backup.
   CUSTOS_CHECK(known->change_recovery(mark_secret_as_lost));
   if (later.ends_sign_in)

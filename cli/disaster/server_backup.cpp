@@ -4,7 +4,7 @@
 #include "adapters/text/characters.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/cluster/site_backup.hpp"
-#include "cli/cluster/stored_passphrase.hpp"
+#include "cli/disaster/recovery_setup.hpp"
 #include "cli/earlier/dated_login.hpp"
 #include "cli/offsite/backup_store.hpp"
 #include "cli/setup/local_server.hpp"
@@ -110,8 +110,10 @@ result<backup::description> save_both_files(const global_options& options,
                                             const std::vector<std::string>& nodes,
                                             const crypto::key& to, const std::string& stem) {
   session coordinator(options);
-  const auto path =
-      local_backups_path + "?with-principal=1" + (has_default_passphrase() ? "&has-secret=1" : "");
+  const auto stored = secrets_stored_here(to);
+  const auto path = local_backups_path + "?with-principal=1" +
+                    (stored.has_current ? "&has-secret=1" : "") +
+                    (stored.has_former ? "&has-former-secret=1" : "");
   CUSTOS_CHECK(
       save_backup(coordinator, {"", path, false, true}, {to}, stem + coordinator_backup_ending));
   auto saved = save_cluster_file(options, nodes, to, stem + cluster_backup_ending);

@@ -103,10 +103,12 @@ struct daily_backups_overview {
   /// When a backup last left the servers, or 0. An earlier release sends none.
   std::optional<std::int64_t> last_copy = {};
   std::optional<backup_rehearsal> last_rehearsal = {};
+  /// The servers that store a secret which the site has replaced.
+  std::optional<std::vector<std::string>> former_secret_on = {};
 };
 BOOST_DESCRIBE_STRUCT(daily_backups_overview, (),
                       (are_on, secret_on, nights, secret_on_removed, destination, last_copy,
-                       last_rehearsal))
+                       last_rehearsal, former_secret_on))
 
 /// A coordinator's key that lies on a server, although no coordinator uses it.
 struct stray_key {

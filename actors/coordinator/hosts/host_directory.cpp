@@ -178,7 +178,8 @@ later<all_verdicts> host_directory::read_cluster(std::string cluster, cluster_no
 }
 
 later<std::shared_ptr<host_listing>>
-host_directory::read_listing(std::chrono::milliseconds patience, std::string parameters) const {
+host_directory::read_listing(std::chrono::milliseconds patience, std::string parameters,
+                             statuses_by_cluster fresh) const {
   const auto now = ports_.now();
   std::vector<std::string> asked;
   std::vector<later<all_verdicts>> answers;
@@ -200,10 +201,14 @@ host_directory::read_listing(std::chrono::milliseconds patience, std::string par
     verdicts = merge_standings(std::move(verdicts), std::move(said[i].hosts));
   }
   std::vector<listed_host> members;
-  for (const auto& cluster : ports_.known->clusters())
-    if (cluster.type == cluster_type::trusted)
-      members = united(states_of(cluster.id, ports_.known->members(cluster.id), verdicts),
-                       std::move(members));
+  for (const auto& cluster : ports_.known->clusters()) {
+    if (cluster.type != cluster_type::trusted)
+      continue;
+    const auto found = fresh.find(cluster.id);
+    members = united(states_of(cluster.id, ports_.known->members(cluster.id), verdicts,
+                               found == fresh.end() ? nullptr : &found->second),
+                     std::move(members));
+  }
   out->hosts = with_judged_hosts(std::move(members), verdicts, asked);
   co_return out;
 }
@@ -236,7 +241,8 @@ host_directory::listing(std::int64_t max_age_s, std::chrono::milliseconds patien
           now - one->as_of < max_age_s)
         co_return one;
   }
-  const auto out = co_await read_listing(patience, attestation::parameters_of(filter));
+  const auto out =
+      co_await read_listing(patience, attestation::parameters_of(filter), statuses_by_cluster());
   out->filter = std::move(filter);
   // Handshakes with thousands take the processors: last, and not for a caller who is in a hurry.
   if (max_age_s == 0)
@@ -246,9 +252,10 @@ host_directory::listing(std::int64_t max_age_s, std::chrono::milliseconds patien
 }
 
 later<std::shared_ptr<host_listing>>
-host_directory::listing_with_facts(std::chrono::milliseconds patience) const {
+host_directory::listing_with_facts(std::chrono::milliseconds patience,
+                                   statuses_by_cluster fresh) const {
   std::string parameters = "&facts=main";
-  auto out = co_await read_listing(patience, std::move(parameters));
+  auto out = co_await read_listing(patience, std::move(parameters), std::move(fresh));
   refresh_all();
   co_return out;
 }

@@ -11,6 +11,9 @@
 
 namespace custos::coordinator {
 
+/// The answers of hosts, as statuses_of() returns them, by trusted cluster.
+using statuses_by_cluster = std::map<std::string, boost::json::object>;
+
 class host_directory {
 public:
   /// All live as long as this.
@@ -39,7 +42,9 @@ public:
                                                      std::chrono::milliseconds patience,
                                                      attestation::boot_filter filter = {}) const;
   /// Returns a new listing in which each host has the main facts of its boot. It is not kept.
-  later<std::shared_ptr<host_listing>> listing_with_facts(std::chrono::milliseconds patience) const;
+  /// The answers in `fresh` take the place of those that were gathered in the background.
+  later<std::shared_ptr<host_listing>> listing_with_facts(std::chrono::milliseconds patience,
+                                                          statuses_by_cluster fresh) const;
 
 private:
   struct survey {
@@ -50,7 +55,8 @@ private:
     bool in_flight = false;
   };
   later<std::shared_ptr<host_listing>> read_listing(std::chrono::milliseconds patience,
-                                                    std::string parameters) const;
+                                                    std::string parameters,
+                                                    statuses_by_cluster fresh) const;
   later<all_verdicts> read_cluster(std::string cluster, cluster_nodes nodes,
                                    std::string parameters) const;
   void keep(std::shared_ptr<const host_listing> made) const;

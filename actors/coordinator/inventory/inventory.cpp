@@ -176,6 +176,7 @@ result<void> inventory::load_one(state& into, const rocksdb::kv_entry& entry) {
     const auto whole = json::parsed_object(as_text(entry.value)).value_or(bj::object());
     const auto servers = json::texts_of(whole, "secret_on");
     into.recovery = {json::text_of(whole, "recovery_key"), {servers.begin(), servers.end()}};
+    into.recovery.former_secret_on.insert_range(json::texts_of(whole, "former_secret_on"));
     into.recovery.requires_code = json::is_true(whole, "requires_code");
     into.recovery.destination = json::text_of(whole, "destination");
     into.recovery.sealed_destination = json::text_of(whole, "sealed_destination");
@@ -534,6 +535,8 @@ result<void> inventory::save_self(const std::string& id, recovery_setting recove
       {"sign_in", protocol::encode(recovery.sign_in)},
       {"sealed_client_secret", recovery.sealed_client_secret},
       {"recovery_key", recovery.public_key},
+      {"former_secret_on",
+       bj::array(recovery.former_secret_on.begin(), recovery.former_secret_on.end())},
       {"secret_on", bj::array(recovery.secret_on.begin(), recovery.secret_on.end())}};
   CUSTOS_CHECK(save(std::string(self_key), bj::serialize(self)));
   state_.change([&](state& s) {

@@ -76,7 +76,7 @@ struct desired_services {
 /// The site's settings for backups and for signing in.
 struct recovery_setting {
   std::string public_key;          ///< PEM. It is empty while daily backups are off.
-  std::set<std::string> secret_on; ///< The servers that have a backup's passphrase on their disk.
+  std::set<std::string> secret_on; ///< The servers that have the recovery secret on their disk.
   std::map<std::string, protocol::backup_night> nights = {}; ///< The last one of each server.
   /// Backups and changes of access need a second factor. The nodes have this setting too, but
   /// removing them from the inventory must not end it.
@@ -87,6 +87,8 @@ struct recovery_setting {
   protocol::backup_rehearsal last_rehearsal = {};
   protocol::sign_in_setting sign_in = {};
   std::string sealed_client_secret = {}; ///< It is empty if the provider has issued none.
+  /// The servers that have a passphrase of earlier backups, such as a replaced recovery secret.
+  std::set<std::string> former_secret_on = {};
   friend bool operator==(const recovery_setting&, const recovery_setting&) = default;
 };
 

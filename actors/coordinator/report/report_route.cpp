@@ -197,8 +197,10 @@ async<reply> make_report(const rooms& in, const call& c, const report_request& w
   for (const auto& cluster : in.authorities.ids())
     co_await in.authorities.look_at(nullptr, cluster,
                                     c.patience.count() > 0 ? c.patience : status_patience);
-  report.hosts = co_await in.hosts.listing_with_facts(c.patience);
-  auto site = co_await site_overview(in, c.may, c.patience);
+  // The table of hosts and the findings rest on the same answers, so that they agree.
+  statuses_by_cluster answers;
+  auto site = co_await site_overview(in, c.may, c.patience, true, &answers);
+  report.hosts = co_await in.hosts.listing_with_facts(c.patience, std::move(answers));
   report.health = *std::move(site.findings);
   co_await collect_from_clusters(in, c, report);
   CUSTOS_CO_CHECK(co_await review_logs(in, c, report));

@@ -55,7 +55,7 @@ async<> set_recovery_key(const rooms& in, call& c, gateway::backup_recipient key
   const auto server = c.request.query.find("secret-on");
   co_return in.known->change_recovery([&](recovery_setting& setting) {
     if (std::exchange(setting.public_key, key.key.public_pem()) != key.key.public_pem()) {
-      setting.secret_on.clear(); // The servers have only the former secret.
+      setting.former_secret_on.merge(std::exchange(setting.secret_on, {}));
       setting.last_rehearsal = {};
     }
     if (server != c.request.query.end() && is_object_name(server->second))
@@ -88,6 +88,9 @@ async<reply> back_up_locally(const rooms& in, call& c) {
     setting.secret_on.erase(server.name);
     if (c.request.query.contains("has-secret"))
       setting.secret_on.insert(server.name);
+    setting.former_secret_on.erase(server.name);
+    if (c.request.query.contains("has-former-secret"))
+      setting.former_secret_on.insert(server.name);
   }));
   co_return co_await back_up_coordinator(in, c, whose);
 }

@@ -55,6 +55,14 @@ void judge_night(const protocol::backup_night& night, std::int64_t now, site_fin
                    .remedy = "custos backup daily"});
 }
 
+std::string why_it_failed(const protocol::backup_rehearsal& rehearsal) {
+  if (!rehearsal.problem.empty())
+    return rehearsal.problem;
+  if (rehearsal.failed != 0)
+    return std::to_string(rehearsal.failed) + " of the backup's keys did not open";
+  return "a newer backup did not open, or the place has backups of rival clusters";
+}
+
 /// Returns the last night of each server. A node has the outcome if no coordinator has received it.
 std::vector<protocol::backup_night> last_nights(const protocol::overview& site) {
   auto out = site.daily_backups->nights;
@@ -88,6 +96,11 @@ void judge_backups(const protocol::overview& site, std::int64_t now, site_findin
                      .remedy = "custos backup create"});
   if (!daily || site.trust_authority.empty())
     return;
+  if (const auto& tried = daily->last_rehearsal; tried && !tried->has_passed)
+    out.push_back({.code = "rehearsal-failed",
+                   .at = tried->at,
+                   .detail = why_it_failed(*tried),
+                   .remedy = "custos backup rehearse"});
   if (!daily->are_on) {
     out.push_back({.code = "daily-backups-off", .remedy = "custos backup enable"});
     return;
@@ -106,6 +119,10 @@ void judge_backups(const protocol::overview& site, std::int64_t now, site_findin
     out.push_back({.code = "secret-on-server",
                    .subjects = daily->secret_on,
                    .detail = text::joined(daily->secret_on)});
+  if (const auto& servers = daily->former_secret_on; servers && !servers->empty())
+    out.push_back({.code = "former-secret-on-server",
+                   .subjects = *servers,
+                   .detail = text::joined(*servers)});
 }
 
 } // namespace custos::coordinator

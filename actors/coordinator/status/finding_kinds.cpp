@@ -171,6 +171,8 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "killed."},
     {"night-missed", severity::warning, passes, "Backups", own,
      "Server {subjects} has reported no daily backup since {time}."},
+    {"rehearsal-failed", severity::warning, passes, "Backups", own,
+     "The last rehearsal of a restore failed at {time}: {detail}"},
     {"backup-not-copied", severity::notice, passes, "Backup copies", own,
      "No backup is known to have left the servers, so they may be lost together.",
      "no backup is known to have left the servers"},
@@ -188,6 +190,10 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "The secret that opens all backups is stored on {subjects}. Move "
      "/root/.config/custos/backup-passphrase to a safe place.",
      "move /root/.config/custos/backup-passphrase off {detail}"},
+    {"former-secret-on-server", severity::notice, passes, "Backup secret", own,
+     "A secret that opens earlier backups is stored on {subjects}. Move "
+     "/root/.config/custos/backup-passphrase* to a safe place.",
+     "move the secret of earlier backups, /root/.config/custos/backup-passphrase*, off {detail}"},
 });
 
 std::string named_subjects(const protocol::finding& one) {

@@ -297,13 +297,18 @@ void add_coordinators(const rooms& in, privilege_set may, protocol::overview& to
     daily.destination = recovery.destination;
   if (auto gone = removed_secret_holders(in); !gone.empty() && may.has(p::back_up))
     daily.secret_on_removed = std::move(gone);
+  std::vector<std::string> former_holders;
   for (const auto& one : in.group->status().coordinators) {
     listed.push_back({one.name, one.url, one.is_active, one.votes, one.answers});
     if (recovery.secret_on.contains(one.name) && may.has(p::back_up))
       daily.secret_on.push_back(one.name);
+    if (recovery.former_secret_on.contains(one.name) && may.has(p::back_up))
+      former_holders.push_back(one.name);
     if (const auto night = recovery.nights.find(one.name); night != recovery.nights.end())
       daily.nights.push_back(night->second);
   }
+  if (!former_holders.empty())
+    daily.former_secret_on = std::move(former_holders);
 }
 
 void add_key_lists(const rooms& in, privilege_set may, protocol::overview& to) {
@@ -451,9 +456,13 @@ async<reply> read_overview(const rooms& in, call& c) {
 } // namespace
 
 later<protocol::overview> site_overview(const rooms& in, privilege_set may,
-                                        std::chrono::milliseconds patience, bool with_hosts) {
+                                        std::chrono::milliseconds patience, bool with_hosts,
+                                        statuses_by_cluster* answers) {
   overview_parts seen;
   co_await gather(in, may, patience.count() > 0 ? patience : usual_patience, with_hosts, seen);
+  for (const auto& fleet : seen.fleets)
+    if (answers != nullptr && !fleet.is_large())
+      answers->emplace(fleet.cluster, fleet.statuses);
   auto out = overview_of(in, std::move(seen), may, with_hosts);
   if (!may_see_lockouts(may))
     add_unknown_access(out, "your roles do not allow you to read key providers and hosts");

@@ -84,6 +84,20 @@ TEST_F(overview_test, a_report_names_the_missing_log_of_a_node_that_has_just_joi
   EXPECT_NE(bj::serialize(report.at("notes")).find("The log of n4"), std::string::npos) << report;
 }
 
+TEST_F(overview_test, a_report_lists_a_host_as_away_as_soon_as_its_findings_do) {
+  for (const auto& id : nodes())
+    at(id).instead["GET /audit/v1/copies"] =
+        test::json_answer(R"({"node": ")" + id + R"(", "copies": []})");
+  at("h1").instead["GET /host/v1/status"] = test::json_answer(R"({"state": "attested"})");
+  judged("n1", R"([{"host": "h1", "verdict": {"at": 5, "accepted": true}}])");
+  const auto state_in_report = [this] {
+    return object_of(send("GET", "/custos/v1/report")).at("hosts").at(0).at("state");
+  };
+  EXPECT_EQ(state_in_report(), "attested");
+  at("h1").away = true;
+  EXPECT_EQ(state_in_report(), "away");
+}
+
 TEST_F(overview_test, counts_hosts_by_state) {
   at("h1").instead["GET /host/v1/status"] = test::json_answer(R"({"state": "attested"})");
   at("h2").instead["GET /host/v1/status"] =

@@ -3,9 +3,9 @@
 import json
 import shutil
 
-from aging_site import SiteTest
+from aging_site import SiteTest, three_servers
 from manual.new_machines import BOOT, POWER_OFF, TPM_FOLDER
-from release.released_site import HOST, LAPTOP
+from release.released_site import HOST, LAPTOP, SPARE
 
 NOT_YET = 75
 GET_KEY = "custos-host get-key data --format hex"
@@ -36,6 +36,16 @@ class BoundSiteTest(SiteTest):
         super().set_up_machines()
         self.run_on(HOST, "for step in enter leave; do printf custos:$step-initramfs > word; "
                           "tpm2_pcrevent 15 word; done")
+
+    def add_second_host(self):
+        """Returns its key."""
+        self.site.renew(SPARE)
+        self.site.install_services(self.site.machines[SPARE], ("host",))
+        three_servers.add_tpm(self.site, SPARE)
+        token = self.run_on(LAPTOP, "custos host join-token").stdout.strip()
+        self.run_on(SPARE, f"custos-host join {token} || [ $? = 1 ]")
+        self.run_on(LAPTOP, f"custos host approve {SPARE} --as-image db --yes")
+        return self.wait_success(SPARE, GET_KEY)
 
     def boot_host(self):
         self.run_on(HOST, f"systemctl stop custos-host; cd {TPM_FOLDER}{POWER_OFF}{BOOT.format(kernel=1)}")

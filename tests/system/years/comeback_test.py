@@ -10,6 +10,7 @@ import time
 
 from aging_site import main
 from bound_site import GET_KEY, BoundSiteTest
+from manual.new_machines import BOOT, POWER_OFF, TPM_FOLDER
 from release.released_site import HOST, LAPTOP, SERVERS, SPARE
 from released import RELEASED
 from small_site import code_of
@@ -93,6 +94,31 @@ custos audit export --site | sed 's/^/logs: /; s/$/\\r/' > records/custos.log.1;
                             "--passphrase-file secret")
         self.run_on("n2", "custos backup daily --out backups")
         self.assertIn("n3.example.org", self.restore_on_new(SPARE, "n2")["old_names"])
+
+    def test_a_hand_over_on_a_restored_site_warns_if_the_host_has_not_listed_all_keys(self):
+        self.set_up_new_site()
+        self.add_second_host()
+        self.run_on("n1", f"custos backup daily --out backups; cp {SECRET} secret; mkdir records")
+        self.restore_on_new("n2", "n1")
+        self.run_on(HOST, f"""systemctl stop custos-host; cd {TPM_FOLDER}{POWER_OFF}
+rm -r state; mkdir state
+swtpm_setup --tpm2 --tpmstate state --config setup.conf --create-ek-cert --pcr-banks sha256
+{BOOT.format(kernel=1)}
+cd /etc/custos/keys; cp -p data.ckek cut.ckek; truncate --size 40 cut.ckek; systemctl start custos-host""")
+        self.assertIn("may be left out", self.wait_result(
+            LAPTOP, f"custos host replace-tpm {HOST} --yes", lambda done: done.returncode == 0).stderr)
+        giving = f"custos host give-keys {HOST} {SPARE} --yes"
+        self.assertIn("may be left out", self.run_on(LAPTOP, giving).stderr)
+        self.run_on(HOST, "rm /etc/custos/keys/cut.ckek")
+        self.wait_result(LAPTOP, giving, lambda done: done.returncode == 0 and "left out" not in done.stderr)
+
+    def test_a_host_that_was_removed_after_the_backup_is_not_missed(self):
+        self.set_up_new_site()
+        self.run_on("n1", f"""custos backup daily --out backups; cp {SECRET} secret; mkdir records
+custos host remove {HOST}; custos audit export --site > records/site.log""")
+        self.assertEqual(self.restore_on_new("n2", "n1", "--audit records")["lost"], [])
+        self.assertEqual(self.site.custos("host list", "n2"), [])
+        self.assertNotIn("hosts-", self.run_on("n2", "custos status --check", check=False).stdout)
 
     def accept_invitation(self, name):
         token = self.run_on("n1", f"custos admin token {name} --role operator").stdout.strip()

@@ -169,6 +169,37 @@ class Findings(BoundSiteTest):
         self.run_on(HOST, "systemctl stop custos-host")
         self.assertIn("as far as is known", self.run_on(LAPTOP, f"custos provider why disk {HOST}").stdout)
 
+    def test_a_failed_rehearsal_is_a_finding_until_one_passes(self):
+        self.set_up_new_site()
+        self.run_on("n1", "custos backup daily; (umask 077; echo not the secret of this site > wrong)")
+        self.assert_fails("n1", "custos backup rehearse --passphrase-file wrong", "secret")
+        self.wait_check(WARNING, "rehearsal-failed")
+        self.run_on("n1", f"custos backup rehearse --passphrase-file {SECRET}")
+        self.wait_check(0)
+
+    def test_a_replaced_secret_on_a_server_is_not_taken_for_the_current_one(self):
+        def secrets_seen_on(name):
+            status = json.loads(self.run_on(name, "custos --json status", check=False).stdout)
+            return [one["code"] for one in status["findings"] if one["topic"] == "Backup secret"]
+
+        def assert_secrets(*codes):
+            self.assertCountEqual(secrets_seen_on("n1"), codes)
+            self.run_on("n1", "custos backup daily")
+            self.assertCountEqual(secrets_seen_on(LAPTOP), codes)
+
+        self.set_up_new_site()
+        assert_secrets("secret-on-server")
+        self.run_on(LAPTOP, "custos backup enable --replace")
+        self.assertEqual(secrets_seen_on(LAPTOP), ["former-secret-on-server"])
+        assert_secrets("former-secret-on-server")
+        self.assertIn("opens this backup too", self.run_on("n1", "custos backup create").stderr)
+        self.assertNotIn("opens this backup too", self.run_on("n1", "custos backup enable --replace").stderr)
+        assert_secrets("secret-on-server", "former-secret-on-server")
+        self.run_on("n1", f"rm {SECRET}")
+        assert_secrets("former-secret-on-server")
+        self.run_on("n1", f"rm {SECRET}*")
+        assert_secrets()
+
     def test_retire_check_sees_a_copy_that_the_agent_cannot_rewrap(self):
         self.set_up_new_site()
         self.run_on(HOST, "cd /etc/custos; mkdir -p credentials/app.service; "

@@ -7,7 +7,7 @@ import re
 import time
 
 import stores
-from aging_site import main, three_servers
+from aging_site import main
 from bound_site import GET_KEY, BoundSiteTest
 from machines import TREE
 from release.released_site import HOST, LAPTOP, SERVERS, SPARE
@@ -69,16 +69,6 @@ custos host quarantine {HOST} on --reason stolen""")
         store.server.kill()
         self.assert_fails("n1", "custos backup daily", "rclone failed")
         self.assertIn("night-incomplete", self.codes())
-
-    def add_second_host(self):
-        """Returns its key."""
-        self.site.renew(SPARE)
-        self.site.install_services(self.site.machines[SPARE], ("host",))
-        three_servers.add_tpm(self.site, SPARE)
-        token = self.run_on(LAPTOP, "custos host join-token").stdout.strip()
-        self.run_on(SPARE, f"custos-host join {token} || [ $? = 1 ]")
-        self.run_on(LAPTOP, f"custos host approve {SPARE} --as-image db --yes")
-        return self.wait_success(SPARE, GET_KEY)
 
     def test_backups_go_to_an_ssh_server(self):
         self.set_up_new_site()

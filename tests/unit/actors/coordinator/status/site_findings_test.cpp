@@ -46,7 +46,7 @@ TEST(site_findings, each_code_has_a_cause_a_sentence_and_a_remedy) {
       EXPECT_EQ(one.message.find('{'), std::string::npos) << one.message;
       // The remedy of a certificate comes from the list, and the secret is moved by hand.
       EXPECT_TRUE(!one.remedy.empty() || one.topic == "Certificates" ||
-                  one.code == "secret-on-server")
+                  one.code.ends_with("secret-on-server"))
           << one.code;
     }
   }
