@@ -36,6 +36,7 @@ inline const std::vector<example> examples{
     {{"no-cluster"}, [](auto& s, auto&) { s.trust_authority.clear(); }},
     {{"no-coordinator"}, [](auto& s, auto&) { s.without_coordinator = true; }},
     {{"coordinator-away"}, [](auto& s, auto&) { s.coordinators = {{{"n1", "", true, true, true}, {"n2", ""}}}; }},
+    {{"coordinator-log-fails"}, [](auto& s, auto&) { s.coordinators_log_problem = "etcd: database space exceeded"; }},
     {{"no-leader"}, [](auto&, auto& c) { c.leader.clear(); }},
     {{"server-away"}, [](auto&, auto& c) { c.nodes.push_back({"n2", false, "timeout"}); }},
     {{"server-problem"}, [](auto&, auto& c) { c.nodes[0].problem = "its disk is full"; }},

@@ -165,22 +165,28 @@ public:
       reply = etcd_.run(any);
     CUSTOS_CHECK(reply);
     if (reply->ranges.front().found.empty())
-      return check_writable();
+      return check_first_write();
     return make_error(errc::already_exists,
                       "etcd has keys under " + folder +
                           " already, perhaps from the site of which this one is a restored backup. "
                           "Set another etcd-prefix, or delete them if nothing uses them");
   }
 
+  /// etcd checks its quota and the user's rights for the whole transaction, even for a branch that
+  /// does not run. This one never runs, so etcd's history does not grow.
+  result<void> check_writable() override {
+    const auto probe = prefix_ + "/probe/key";
+    CUSTOS_CHECK(etcd_.run(
+        {etcd::condition{probe, as_bytes("never")}, {put_value{probe, as_bytes("test")}}}));
+    return {};
+  }
+
   void close() override { etcd_.close(); }
 
 private:
   /// etcd grants reading and writing separately, and a full one still answers reads.
-  result<void> check_writable() {
-    const auto probe = prefix_ + "/probe/";
-    auto written = etcd_.run({{}, {put_value{probe + "key", as_bytes("test")}}});
-    if (written)
-      written = etcd_.run({{}, {erase_range{probe, end_of_folder(probe)}}});
+  result<void> check_first_write() {
+    const auto written = check_writable();
     if (written)
       return {};
     return make_error(written.failure().code == errc::unavailable ? errc::unavailable

@@ -50,6 +50,8 @@ public:
   virtual result<std::uint64_t> hold_lease(std::uint64_t era, std::uint64_t holder) = 0;
   virtual result<void> release_lease() = 0;
 
+  /// Fails as append() would if the service is full or forbids writing. It stores nothing.
+  virtual result<void> check_writable() = 0;
   /// Fails unless the service answers and has nothing of this era yet.
   virtual result<void> check_unused(std::uint64_t era) = 0;
   /// Makes all running and later calls fail at once.

@@ -113,6 +113,7 @@ private:
   void want_snapshot();
   void sync_done(result<synced> outcome);
   result<void> adopt(synced& found);
+  bool note_refused_write(error why);
   void sync_failed(error why);
   void end_reads(std::optional<raft::log_index> index);
 
@@ -135,6 +136,7 @@ private:
   std::optional<error> fork_; ///< Another member has another log. This lasts until the next era.
   std::optional<error> write_failure_;
   raft::milliseconds write_failed_at_ = 0;
+  raft::milliseconds write_check_at_ = 0;
 
   std::deque<raft::entry> queue_;
   std::optional<raft::log_index> members_basis_; ///< A queued membership replaces this one.

@@ -13,6 +13,9 @@ constexpr raft::milliseconds store_retry_ms = 100;
 /// they can show that the store has been rolled back.
 constexpr raft::milliseconds peer_wait_ms = 2000;
 constexpr raft::milliseconds write_failure_shown_ms = 10'000;
+/// A full store still answers reads, so an idle member tests writing. A lasting failure is found
+/// again before it is no longer shown.
+constexpr raft::milliseconds write_check_interval_ms = write_failure_shown_ms / 2;
 constexpr raft::milliseconds snapshot_retry_ms = 5000;
 constexpr raft::milliseconds voter_delay_ms = 300;
 constexpr raft::milliseconds standby_delay_ms = 1000;
@@ -191,6 +194,9 @@ void replicated_log::start_sync() {
       break;
     job.entries.push_back(next);
   }
+  job.checks_writing = queue_.empty() && now_ >= write_check_at_;
+  if (job.checks_writing)
+    write_check_at_ = now_ + write_check_interval_ms;
   must_read_ = false;
   sync_ = running_sync{era(), job.entries.size(), std::exchange(reads_, {}), peer_index};
   out_.jobs.emplace_back(std::move(job));
@@ -227,22 +233,28 @@ void replicated_log::job_done(raft::milliseconds now, store_outcome outcome) {
   write_failed_at_ = now_;
 }
 
-void replicated_log::sync_failed(error why) {
-  const bool is_full = why.code == errc::storage_failure && sync_->entries != 0;
-  const bool is_read_only = why.code == errc::forbidden && sync_->entries != 0;
+/// Remembers the failure of a write and returns true, if the store is full or forbids writing.
+bool replicated_log::note_refused_write(error why) {
+  if (why.code != errc::storage_failure && why.code != errc::forbidden)
+    return false;
+  why.message += why.code == errc::forbidden
+                     ? ". Give the user in etcd the right to write"
+                     : ". Compact and defragment etcd, and disarm its alarm";
   why.code = errc::unavailable;
+  write_failure_ = std::move(why);
+  write_failed_at_ = now_;
+  return true;
+}
+
+void replicated_log::sync_failed(error why) {
   drop_queue();
   end_reads(std::nullopt);
   read_at_ = now_;
-  if (!is_full && !is_read_only) {
-    read_at_ += problem_ ? store_read_interval_ms : store_retry_ms;
-    problem_ = fork_ ? fork_ : std::move(why);
+  if (sync_->entries != 0 && note_refused_write(why))
     return;
-  }
-  why.message += is_full ? ". Compact and defragment etcd, and disarm its alarm"
-                         : ". Give the user in etcd the right to write";
-  write_failure_ = std::move(why);
-  write_failed_at_ = now_;
+  why.code = errc::unavailable;
+  read_at_ += problem_ ? store_read_interval_ms : store_retry_ms;
+  problem_ = fork_ ? fork_ : std::move(why);
 }
 
 void replicated_log::sync_done(result<synced> outcome) {
@@ -268,6 +280,8 @@ void replicated_log::sync_done(result<synced> outcome) {
     return;
   }
   problem_.reset();
+  if (outcome->write_failure) // The next read reports any other failure.
+    note_refused_write(*outcome->write_failure);
   if (outcome->appended) {
     queue_.erase(queue_.begin(), queue_.begin() + static_cast<std::ptrdiff_t>(appended));
     write_failure_.reset();

@@ -157,6 +157,9 @@ result<synced> sealed_log::run(const sync_job& job) const {
   for (const auto& record : records)
     CUSTOS_CHECK(follow(record, out));
   CUSTOS_CHECK(check_head(out.page, out.reached));
+  if (job.checks_writing)
+    if (const auto writable = store_->check_writable(); !writable)
+      out.write_failure = writable.failure();
   return out;
 }
 

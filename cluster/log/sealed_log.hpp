@@ -31,13 +31,15 @@ struct sync_job {
   std::uint64_t era = 0;
   chain_position from;
   std::vector<raft::entry> entries;
+  bool checks_writing = false; ///< The job also finds out whether the store would take a write.
 };
 struct synced {
   bool appended = false;
   raft::snapshot_ptr snapshot; ///< If this is set, there are no entries.
   std::vector<raft::entry> entries;
   chain_position reached;
-  stored_page page; ///< This has no records, and is empty after an append.
+  stored_page page;                        ///< This has no records, and is empty after an append.
+  std::optional<error> write_failure = {}; ///< This is only set if the job checks writing.
 };
 
 /// Renews or takes the lease, or releases it if `holder` is 0.

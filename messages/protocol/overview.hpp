@@ -150,10 +150,11 @@ struct overview {
   std::optional<daily_backups_overview> daily_backups;
   std::optional<std::vector<key_list_overview>> key_lists; ///< Only those that the nodes keep.
   std::optional<std::vector<finding>> findings;            ///< An earlier release sends none.
+  std::optional<std::string> coordinators_log_problem;     ///< Why etcd fails for the coordinators.
 };
 BOOST_DESCRIBE_STRUCT(overview, (),
                       (trust_authority, trusted, unlisted_hosts, certificates, omits_certificates,
                        missing_verdicts, without_coordinator, unlisted_refused, without_hosts,
-                       coordinators, daily_backups, key_lists, findings))
+                       coordinators, daily_backups, key_lists, findings, coordinators_log_problem))
 
 } // namespace custos::protocol

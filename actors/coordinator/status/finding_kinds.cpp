@@ -33,6 +33,8 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "No coordinator answers, so no host was asked, and daily backups are unknown.", "is AWAY"},
     {"coordinator-away", severity::warning, fails, "Coordinators", summed,
      "The coordinator on {subjects} does not answer."},
+    {"coordinator-log-fails", severity::critical, fails, "Coordinator", own,
+     "The coordinators cannot store changes: {detail}"},
     {"no-leader", severity::critical, fails, "Servers", summed,
      "Cluster {cluster} has no leader, so it takes no changes."},
     {"server-away", severity::warning, fails, "Servers", summed,

@@ -298,7 +298,10 @@ void add_coordinators(const rooms& in, privilege_set may, protocol::overview& to
   if (auto gone = removed_secret_holders(in); !gone.empty() && may.has(p::back_up))
     daily.secret_on_removed = std::move(gone);
   std::vector<std::string> former_holders;
-  for (const auto& one : in.group->status().coordinators) {
+  const auto group = in.group->status();
+  if (!group.problem.empty())
+    to.coordinators_log_problem = group.problem;
+  for (const auto& one : group.coordinators) {
     listed.push_back({one.name, one.url, one.is_active, one.votes, one.answers});
     if (recovery.secret_on.contains(one.name) && may.has(p::back_up))
       daily.secret_on.push_back(one.name);

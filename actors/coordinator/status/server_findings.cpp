@@ -63,6 +63,10 @@ void judge_servers(const protocol::overview& site, site_findings& out) {
                      .remedy = "custos cluster end-era " + id});
     judge_rekey(cluster, out);
   }
+  if (site.coordinators_log_problem)
+    out.push_back({.code = "coordinator-log-fails",
+                   .detail = *site.coordinators_log_problem,
+                   .remedy = "custos coordinator list"});
   if (site.coordinators && site.coordinators->size() > 1)
     for (const auto& one : *site.coordinators)
       if (!one.answers)

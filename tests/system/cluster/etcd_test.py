@@ -158,6 +158,8 @@ class OnEtcd(unittest.TestCase):
         with self.assertRaisesRegex(Failed, "space exceeded"):
             for _ in range(2 * QUOTA_BYTES >> 20):
                 self.etcd.put("/other", bytes(1 << 20))
+        wait_for("an idle node finds etcd full",
+                 lambda: "disarm" in self.stack.cluster_status("n2").get("log_problem", ""))
         self.assertIn("disarm", self.put()[1]["detail"])
         self.assert_host_is_served_after_a_reboot()
         self.etcd.delete("/other")

@@ -104,6 +104,7 @@ public:
     return {};
   }
 
+  result<void> check_writable() override { return reach(); }
   result<void> check_unused(std::uint64_t) override { return reach(); }
   void close() override { is_cut_off = true; }
 
