@@ -118,6 +118,15 @@ result<void> recover_from_etcd(session& s, session& local, const cluster_report&
     return make_error(errc::invalid_argument,
                       "nothing was changed, because " + text::joined(others) +
                           " still runs. Only one server can go on alone, so stop the others first");
+  std::vector<std::string> absent;
+  for (const auto& node : status.members)
+    if (node.link != "self" && node.link != "up")
+      absent.push_back(node.node);
+  if (!absent.empty())
+    s.warn(text::joined(absent) + (absent.size() == 1 ? " does" : " do") +
+           " not answer. With a log in etcd, one server can take changes alone, and those that the "
+           "running servers lack are lost. Start all servers first if you can. Otherwise repeat "
+           "the recent changes, especially quarantines and removals");
   CUSTOS_CHECK(require_consent(s, yes,
                                "The servers have a majority, so this only moves their logs "
                                "out of etcd, if they are there."));

@@ -122,7 +122,13 @@ cat >> /etc/custos/$part.toml <<END\n{settings}END\ndone""")
                            options=("--quota-backend-bytes", str(4 << 20)))
         self.addCleanup(etcd.close)
         self.configure_etcd(etcd)
-        for fail in (etcd.close, lambda: fill(etcd)):
+
+        def fill_unnoticed():
+            fill(etcd)
+            self.wait_result(LAPTOP, "custos status --check", lambda done: all(
+                f"critical {code}" in done.stdout for code in ("server-problem", "coordinator-log-fails")))
+
+        for fail in (etcd.close, fill_unnoticed):
             self.wait_success(LAPTOP, "custos cluster use-log etcd --node n1")
             self.wait_success(LAPTOP, "custos coordinator use-log etcd")
             fail()
@@ -131,6 +137,15 @@ cat >> /etc/custos/$part.toml <<END\n{settings}END\ndone""")
             self.wait_success(LAPTOP, f"custos host quarantine {HOST} on; custos host quarantine {HOST} off")
             self.check_site()
             etcd.start_all()
+
+    def test_a_recovery_from_etcd_names_the_server_whose_changes_it_may_lose(self):
+        etcd = EtcdCluster(self.site.folder / "etcd", 1, address=f"{NETWORK}.1", days=365)
+        self.addCleanup(etcd.close)
+        self.configure_etcd(etcd)
+        self.wait_success(LAPTOP, "custos cluster use-log etcd --node n1")
+        self.site.systemctl("stop", ["n3"])
+        etcd.close()
+        self.assertRegex(self.follow("etcd"), "warning: n3 does not answer.* are lost")
 
     def test_all_servers(self):
         self.run_on(HOST, "custos-host get-key sold --format hex")
