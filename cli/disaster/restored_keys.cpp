@@ -61,7 +61,8 @@ result<std::vector<std::string>> end_keys_of_lost_servers(backup::cluster_conten
   std::vector<std::string> warnings;
   auto coordinators = stored_withdrawal(*config, std::string(protocol::coordinator_owner));
   for (const auto& [name, key] : config->accepted_keys) {
-    if (key.server.empty() || (own && own->name == name))
+    if ((key.server.empty() && !coordinator::may_be_login_of_init(key)) ||
+        (own && own->name == name))
       continue;
     if (protocol::is_coordinator_key(key))
       coordinators.keys.push_back(key.key_id);

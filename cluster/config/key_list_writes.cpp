@@ -27,7 +27,8 @@ std::vector<object_write> with_granted_keys(const config_snapshot& before,
         as_bytes(document ? json::text_of(*document, "certificate") : std::string()));
     if (!chain || chain->empty())
       continue; // Such a grant lets nobody in.
-    const auto key = protocol::entry_for_new(chain->front(), "cluster", rekey.began);
+    const auto key =
+        protocol::entry_for_new(chain->front(), protocol::rekey_key_maker, rekey.began);
     out.push_back({object_kind::accepted_key, key.name, make_object(key.name, key)});
   }
   return out;

@@ -16,6 +16,8 @@ BOOST_DESCRIBE_STRUCT(key_policy, (), (closed, lapse_days, requires_code))
 namespace custos::protocol {
 
 inline constexpr std::uint32_t cluster_version_key_lists = 15;
+/// The maker of the keys with which a rekey replaces the whole list.
+inline constexpr const char* rekey_key_maker = "cluster";
 inline constexpr const char* key_list_path = "/cluster/v1/key-list";
 inline constexpr const char* key_uses_path = "/cluster/v1/key-list/uses";
 /// A backup has the list only with this parameter, because an earlier `custos` cannot read it.

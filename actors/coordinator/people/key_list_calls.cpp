@@ -16,13 +16,18 @@ namespace {
 std::vector<accepted_key> unlisted_group_keys(const rooms& in, const protocol::key_list& list) {
   std::vector<accepted_key> out;
   const auto& owner = in.own->connection_name;
+  // A rekey has listed every valid key, but the group shows the former ones until each coordinator
+  // has restarted.
+  const bool may_lack_keys =
+      !list.policy.closed &&
+      !std::ranges::contains(list.keys, protocol::rekey_key_maker, &accepted_key::by);
   for (const auto& one :
        in.group == nullptr ? group_status().coordinators : in.group->status().coordinators) {
     const auto name = protocol::accepted_key_name(owner, one.key_id);
     const auto found = std::ranges::find(list.keys, name, &accepted_key::name);
     const bool is_listed = found != list.keys.end();
     if (!one.key_id.empty() && is_object_name(one.name) &&
-        (is_listed ? found->server != one.name : !list.policy.closed))
+        (is_listed ? found->server != one.name : may_lack_keys))
       out.push_back({.name = name,
                      .owner = owner,
                      .key_id = one.key_id,
@@ -136,7 +141,18 @@ std::string outliving_key_warning(const accepted_key& key) {
          ", which still works. If it is in the wrong hands, run `" + removal_command(key) + "`";
 }
 
+bool may_be_login_of_init(const accepted_key& key) {
+  constexpr std::string_view owner_in_earlier_releases = "admin";
+  return key.server.empty() && key.by.empty() && key.owner == owner_in_earlier_releases;
+}
+
 std::string stored_login_warning(const accepted_key& key) {
+  if (key.server.empty())
+    return "a login of " + key.owner +
+           " from an earlier release still works, and `custos init` stored one on the first "
+           "server. "
+           "If that server is gone, log in with another key and run `" +
+           removal_command(key) + "`";
   return "a login of " + key.owner + " was stored on " + key.server +
          ", and still works. When nobody needs a copy of it, run `" + removal_command(key) + "`";
 }

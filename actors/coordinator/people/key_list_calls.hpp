@@ -36,7 +36,10 @@ std::string short_key_id(const accepted_key& key);
 std::string removal_command(const accepted_key& key);
 /// Returns the warning about a key that someone has made whose own access ends.
 std::string outliving_key_warning(const accepted_key& key);
-/// Returns the warning about a person's login on a server that has left the site.
+/// Returns whether this may be the key that `custos init` of an earlier release has stored on the
+/// first server. The list does not know where such a key is.
+bool may_be_login_of_init(const accepted_key& key);
+/// Returns the warning about a person's login that is or may be on a server that has left the site.
 std::string stored_login_warning(const accepted_key& key);
 
 } // namespace custos::coordinator

@@ -48,8 +48,9 @@ async<std::vector<std::string>> withdraw_keys_on(const rooms& in, call& c,
           (!c.request.peer || key.key_id != protocol::key_id_of(c.request.peer)))
         ended.keys.push_back(key.key_id);
     for (const auto& key : current_keys(in, cluster))
-      if (servers.contains(key.server) && key.owner != ended.name &&
-          key.owner != root_on(key.server))
+      if ((servers.contains(key.server) && key.owner != ended.name &&
+           key.owner != root_on(key.server)) ||
+          (!servers.empty() && may_be_login_of_init(key)))
         warnings.push_back(stored_login_warning(key));
   }
   if (!ended.keys.empty()) {

@@ -115,6 +115,33 @@ done
         self.assertTrue(self.report()["logs_verified"])
         self.check_the_thiefs_own_node()
 
+    def test_a_rekey_of_an_upgraded_site_lists_no_former_key_again(self):
+        def keys_once_all_servers_have_one():
+            def keys_in(people):
+                return [key for one in people for key in one.get("keys", ())]
+            return keys_in(self.site.wait_answer("admin list --keys", lambda people: {
+                key.get("server") for key in keys_in(people)} >= {*SERVERS}))
+
+        self.upgrade()
+        former = {key["id"] for key in keys_once_all_servers_have_one()}
+        self.wait_success(LAPTOP, "custos cluster rekey --yes")
+        self.assertEqual([key for key in keys_once_all_servers_have_one() if key["id"] in former], [])
+
+    def test_an_upgraded_site_names_the_login_of_init_when_a_server_leaves(self):
+        self.upgrade()
+        self.wait_success("n1", "custos status")
+        self.wait_result(LAPTOP, "custos admin list --keys", lambda done: "\nadmin " in done.stdout)
+        self.run_on("n1", "custos backup create --out backups; "
+                          "cp .config/custos/backup-passphrase backups/secret")
+        self.copy("n1", "backups", LAPTOP)
+        self.site.systemctl("stop", ["n1"])
+        done = self.wait_result(LAPTOP, "custos server remove n1", lambda done: done.returncode == 0)
+        self.assertIn("custos admin remove admin --key-id", done.stderr)
+        self.site.renew(*SERVERS)
+        self.copy(LAPTOP, "backups", "n2")
+        done = self.run_on("n2", "custos restore backups --passphrase-file backups/secret")
+        self.assertIn("custos admin remove admin --key-id", done.stderr)
+
     def test_an_upgraded_site_rekeys_twice_while_its_host_is_off(self):
         self.upgrade()
         self.site.systemctl("stop", ["n2", HOST])
