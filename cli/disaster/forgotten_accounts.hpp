@@ -3,6 +3,7 @@
 // backups have them too. The records from before that restore still show their end.
 
 #include "actors/audit/changes/logged_change.hpp"
+#include "messages/protocol/sign_in.hpp"
 
 #include <map>
 
@@ -12,14 +13,11 @@ namespace custos::cli {
 struct backed_up_accounts {
   std::string created;                               ///< The time of the coordinator's file.
   std::map<std::string, std::int64_t> users_created; ///< Unix seconds, by the user's name.
-  bool has_sign_in = false;
+  protocol::sign_in_setting sign_in = {};
 };
 
-/// Returns whether the record removes a user or the sign-in provider, or replaces an account.
+/// Returns whether the record removes or replaces an account or the sign-in provider.
 bool ends_account(const audit::logged_change& change);
-
-/// Returns whether forgotten_account_ends() has to see this record.
-bool bears_on_accounts(const audit::logged_change& change);
 
 /// Returns, for each record, whether it has ended a user, a password or the sign-in provider that
 /// the backup still has. The records are oldest first.

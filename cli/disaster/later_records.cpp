@@ -109,7 +109,7 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
       continue;
     const bool is_later = may_be_missing(change, after, accounts_created);
     const bool is_of_restored_site = after.history && after.history->era.number > 0;
-    if (is_later || (is_of_restored_site && (bears_on_access(change) || bears_on_accounts(change))))
+    if (is_later || (is_of_restored_site && (bears_on_access(change) || ends_account(change))))
       out.changes.try_emplace({change.details.era, change.details.revision, change.time,
                                change.member("quarantined").to == true,
                                change.action + change.object + logged->record.detail},

@@ -36,7 +36,9 @@ result<void> check_new_or_repeated(const restore_plan& plan) {
   auto is_new = check_machine_is_new();
   if (!is_new)
     is_new.failure().message += earlier ? ". That is also the way to replace an earlier restore. "
-                                          "To finish one, use its arguments"
+                                          "To finish one, use its arguments. If its services run "
+                                          "and have made a newer backup, `custos login --local` "
+                                          "and `custos server token` finish it"
                                         : ". If this server has survived, use `custos recover`";
   return is_new;
 }
@@ -112,7 +114,8 @@ result<void> stop_earlier_servers(const restore_plan& plan) {
 }
 
 /// The store comes last, so a coordinator that has one is never written again.
-result<void> restore_local_coordinator(const server_arguments& server, const restore_plan& plan) {
+result<void> restore_local_coordinator(const server_arguments& server, const restore_plan& plan,
+                                       bool is_trial) {
   for (const auto* const name : {"db", "group"})
     if (std::error_code unreadable;
         std::filesystem::exists(coordinator_data_folder / name, unreadable))
@@ -134,6 +137,9 @@ result<void> restore_local_coordinator(const server_arguments& server, const res
     CUSTOS_CHECK(install_server_identity("principal", from.principal_pem, key));
   }
   auto entries = plan.inventory.entries;
+  // Each attempt of a trial plans with a new CA, and the node has that of the first.
+  if (is_trial)
+    CUSTOS_CHECK(trust_restored_node(entries, plan.inventory.cluster, issued.ca_pem));
   // A trial or a rival must not add to the backups of the site that goes on.
   if (!has_local_era_ended(plan.about.cluster_id)) {
     CUSTOS_TRY(const auto url, leave_backups_to_site(entries));
@@ -206,7 +212,7 @@ result<void> restore_site(session& s, const site_restore_arguments& a) {
   CUSTOS_TRY(const bool may_run, is_repeated ? result<bool>(true) : restore_local_node(s, a, plan));
   if (may_run && has_local_era_ended(plan.about.cluster_id))
     CUSTOS_CHECK(stop_earlier_servers(plan));
-  CUSTOS_CHECK(restore_local_coordinator(a.server, plan));
+  CUSTOS_CHECK(restore_local_coordinator(a.server, plan, a.is_trial));
   record_backup_time(plan.about.created);
   s.say("Starting the server and its console...");
   CUSTOS_CHECK(enable_node());

@@ -97,10 +97,22 @@ result<backed_up_accounts> accounts_in(const std::vector<rocksdb::kv_entry>& ent
   CUSTOS_TRY(const auto store, store_with(entries));
   CUSTOS_TRY(const auto known, coordinator::inventory::open(store));
   CUSTOS_TRY(const auto users, coordinator::accounts::open(store));
-  backed_up_accounts out{created, {}, !known->recovery().sign_in.issuer.empty()};
+  backed_up_accounts out{created, {}, known->recovery().sign_in};
   for (const auto& user : users->users())
     out.users_created[user.name] = user.created;
   return out;
+}
+
+result<void> trust_restored_node(std::vector<rocksdb::kv_entry>& entries,
+                                 const std::string& cluster, const std::string& ca_pem) {
+  CUSTOS_TRY(const auto store, store_with(entries));
+  CUSTOS_TRY(const auto known, coordinator::inventory::open(store));
+  for (auto node : known->members(cluster)) {
+    node.certificate = ca_pem;
+    CUSTOS_CHECK(known->change_member(node));
+  }
+  CUSTOS_TRY(entries, store->scan(""));
+  return {};
 }
 
 result<std::string> leave_backups_to_site(std::vector<rocksdb::kv_entry>& entries) {

@@ -26,6 +26,10 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
                                            const restored_node& node, const repeated_changes& later,
                                            std::int64_t now);
 
+/// Makes the entries from adapt_inventory() trust this CA for the node of their cluster.
+result<void> trust_restored_node(std::vector<rocksdb::kv_entry>& entries,
+                                 const std::string& cluster, const std::string& ca_pem);
+
 /// Adapts a coordinator's entries to a copy beside which the site goes on: it has no destination
 /// for backups, and no lost server. Returns the URL of the destination, if there was one.
 result<std::string> leave_backups_to_site(std::vector<rocksdb::kv_entry>& entries);

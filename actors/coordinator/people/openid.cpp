@@ -95,6 +95,17 @@ result<void> check_sign_in(const sign_in_setting& setting) {
   return {};
 }
 
+std::string digest_of_sign_in(const protocol::sign_in_setting& setting) {
+  constexpr std::size_t digest_bytes = 16;
+  if (setting.issuer.empty())
+    return "";
+  boost::json::array parts{setting.issuer, setting.client_id, setting.ca, setting.groups_claim};
+  for (const auto& [group, role] : setting.groups)
+    parts.push_back(boost::json::array{group, role});
+  const auto digest = crypto::sha256(as_bytes(boost::json::serialize(parts)));
+  return crypto::hex(byte_view(digest).first(digest_bytes));
+}
+
 std::string discovery_url_of(const std::string& issuer) {
   return issuer.substr(0, issuer.find_last_not_of('/') + 1) + "/.well-known/openid-configuration";
 }

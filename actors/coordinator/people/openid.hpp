@@ -14,6 +14,10 @@ inline constexpr std::int64_t sign_in_life_s = 15 * 60;
 /// Fails with errc::invalid_argument unless the setting is complete and within its limits.
 result<void> check_sign_in(const protocol::sign_in_setting& setting);
 
+/// Returns a digest of the members that decide who gets which role, or an empty text without a
+/// provider. A restore compares it with audit records, so it must never change for a setting.
+std::string digest_of_sign_in(const protocol::sign_in_setting& setting);
+
 /// The endpoints and abilities in a discovery document (OpenID Connect Discovery 1.0, 3).
 struct openid_provider {
   std::string authorization_url, token_url, keys_url;

@@ -79,8 +79,14 @@ result<void> end_provider_access(const rooms& in) {
 async<> replace_sign_in(const rooms& in, call& c, sign_in_setting next, std::string sealed) {
   const auto recorded = [](sign_in_setting one) {
     one.ca = one.ca.empty() ? "" : crypto::hex(crypto::sha256(as_bytes(one.ca)));
-    return bj::serialize(protocol::encode(one));
+    auto out = protocol::encode(one);
+    auto& by_role = out["groups"].emplace_object();
+    for (const auto& [group, role] : one.groups)
+      by_role.emplace(role, bj::array_kind).first->value().get_array().emplace_back(group);
+    return bj::serialize(out);
   };
+  if (!next.issuer.empty()) // It comes first, because a record that is too long loses its end.
+    c.note_change("digest", nullptr, bj::string(digest_of_sign_in(next)));
   c.note_changes(audit::difference(recorded(in.known->recovery().sign_in), recorded(next)));
   CUSTOS_CO_CHECK(end_provider_access(in));
   co_return in.known->change_recovery([&](recovery_setting& setting) {

@@ -97,6 +97,12 @@ class Eras(BoundSiteTest):
         self.assert_fails(LAPTOP, f"custos cluster status --node {node_url(SPARE)}", "certificate")
         self.assertNotIn("rival", json.dumps(self.site.custos("status")))
 
+        # This is the state after an interruption between the node and the coordinator.
+        self.run_on(SPARE, f"""systemctl stop custos-coordinator custos-node
+rm -r /var/lib/custos-coordinator .config/custos/context; chown -R root /var/lib/custos-node
+{RESTORE} --trial""")
+        self.assertIn(HOST, self.run_on(SPARE, "custos host list").stdout)
+
         self.run_on(SPARE, "custos server set-aside --yes")
         self.assertIn("still answers", self.run_on(SPARE, RESTORE).stderr)
         self.show(SPARE, "n1")

@@ -1,5 +1,6 @@
 #include "cli/disaster/later_records.hpp"
 
+#include "actors/coordinator/people/openid.hpp"
 #include "adapters/files/files.hpp"
 #include "cli/disaster/later_changes.hpp"
 #include "cluster/config/common_version.hpp"
@@ -141,10 +142,25 @@ TEST_F(later_records_test, end_a_password_that_an_earlier_restore_has_brought_ba
 TEST_F(later_records_test, end_a_sign_in_provider_that_an_earlier_restore_has_brought_back) {
   write("custos:SignIn.remove", "");
   EXPECT_THAT(restore().repeated, IsEmpty());
-  accounts.has_sign_in = true;
+  accounts.sign_in.issuer = "https://a.example.org";
   EXPECT_TRUE(restore().ends_sign_in);
-  write("custos:SignIn.set", "");
+  write("custos:SignIn.set", "https://b.example.org");
+  EXPECT_TRUE(restore().ends_sign_in);
+  write("custos:SignIn.set", accounts.sign_in.issuer);
   EXPECT_FALSE(restore().ends_sign_in);
+}
+
+TEST_F(later_records_test, end_a_sign_in_whose_former_roles_an_earlier_restore_has_brought_back) {
+  const auto set = [this](const protocol::sign_in_setting& setting) {
+    write("custos:SignIn.set", setting.issuer,
+          {{"digest", nullptr, boost::json::string(coordinator::digest_of_sign_in(setting))}});
+  };
+  accounts.sign_in = {"https://a.example.org", "custos", {{"staff", "administrator"}}};
+  set(accounts.sign_in);
+  EXPECT_FALSE(restore().ends_sign_in);
+  set({"https://a.example.org", "custos", {{"staff", "auditor"}}});
+  EXPECT_TRUE(restore().ends_sign_in);
+  EXPECT_EQ(restore().lost.size(), 1U);
 }
 
 TEST_F(later_records_test, spare_a_new_host_with_the_name_of_a_removed_one) {
