@@ -25,7 +25,7 @@ protected:
     at("n1").instead["POST /cluster/v1/certificates"] =
         json_answer(bj::serialize(bj::object{{"certificate", issued.pem()}}), 201);
   }
-  http::response add(const std::string& name, const std::string& role) {
+  http::response add_person(const std::string& name, const std::string& role) {
     return send("POST", administrators,
                 bj::serialize(bj::object{{"name", name}, {"role", role}, {"csr", "CSR"}}), of_ta);
   }
@@ -55,7 +55,7 @@ protected:
 
 TEST_F(administrator_test, are_accepted_at_once_and_after_a_restart) {
   EXPECT_EQ(status_for(ann), 403U);
-  const auto made = add("ann", "auditor");
+  const auto made = add_person("ann", "auditor");
   ASSERT_EQ(made.status, 201U) << made.body;
   EXPECT_TRUE(object_of(made).at("accepted_by_coordinator").as_bool());
   EXPECT_EQ(object_of(made).at("certificate").as_string(), ann.pem());
@@ -68,11 +68,11 @@ TEST_F(administrator_test, are_accepted_at_once_and_after_a_restart) {
   EXPECT_EQ(about.at("role").as_string(), "auditor");
   EXPECT_EQ(about.at("source").as_string(), "added");
   EXPECT_TRUE(about.contains("since") && about.contains("certificate_expires"));
-  expect_error(add("ann", "administrator"), 400, "ALREADY_EXISTS", "/name");
+  expect_error(add_person("ann", "administrator"), 400, "ALREADY_EXISTS", "/name");
 }
 
 TEST_F(administrator_test, lose_their_access_at_coordinator_and_nodes) {
-  ASSERT_EQ(add("ann", "administrator").status, 201U);
+  ASSERT_EQ(add_person("ann", "administrator").status, 201U);
   EXPECT_EQ(remove("ann").status, 204U);
   EXPECT_EQ(status_for(ann), 403U);
   EXPECT_FALSE(at("n1").objects.contains("principals/ann"));
@@ -84,7 +84,7 @@ TEST_F(administrator_test, lose_their_access_at_coordinator_and_nodes) {
 
 TEST_F(administrator_test, are_not_taken_away_by_mistake) {
   expect_error(remove("alice"), 400, "INVALID_ARGUMENT", "", "it is who asks");
-  ASSERT_EQ(add("ann", "administrator").status, 201U);
+  ASSERT_EQ(add_person("ann", "administrator").status, 201U);
   const auto by_ann = [&](const std::string& name) {
     return send("DELETE", administrators + "/" + name, "", of_ta, ann);
   };
@@ -95,7 +95,7 @@ TEST_F(administrator_test, are_not_taken_away_by_mistake) {
 }
 
 TEST_F(administrator_test, are_refused_by_the_coordinator_while_no_node_answers) {
-  ASSERT_EQ(add("ann", "administrator").status, 201U);
+  ASSERT_EQ(add_person("ann", "administrator").status, 201U);
   for (const auto& id : nodes())
     at(id).away = true;
   EXPECT_EQ(status_for(ann), 200U);
@@ -116,7 +116,7 @@ TEST_F(administrator_test, of_another_authority_are_said_not_to_be_accepted) {
   const auto other_key = crypto::generate_p256().value();
   const auto other_ca = certificates().make("other", true, other_key, nullptr);
   answer_with(other_ca);
-  const auto made = add("max", "administrator");
+  const auto made = add_person("max", "administrator");
   ASSERT_EQ(made.status, 201U) << made.body;
   EXPECT_FALSE(object_of(made).at("accepted_by_coordinator").as_bool());
   EXPECT_EQ(listed("max").at("role_at_coordinator").as_string(), "none");
@@ -124,7 +124,7 @@ TEST_F(administrator_test, of_another_authority_are_said_not_to_be_accepted) {
 }
 
 TEST_F(administrator_test, tell_nodes_who_asked) {
-  ASSERT_EQ(add("ann", "auditor").status, 201U);
+  ASSERT_EQ(add_person("ann", "auditor").status, 201U);
   const auto& calls = at("n1").calls;
   const auto put =
       std::find_if(calls.begin(), calls.end(), [](const auto& c) { return c.method == "PUT"; });
