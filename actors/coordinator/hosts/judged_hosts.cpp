@@ -201,7 +201,11 @@ bool is_later_answer(const bj::object& answer, const bj::object& than) {
                        json::number_of(one, protocol::log_order_member)};
   };
   const auto ahead = boots_between(place_of(than), place_of(answer));
-  return ahead != 0 ? ahead > 0 : place_of(answer).at > place_of(than).at;
+  // Within one second an acceptance counts as the newer, as it does in the list of hosts.
+  const auto rank_of = [](const bj::object& one) {
+    return std::pair(json::number_of(one, "at"), !json::is_true(one, "attestation_failed"));
+  };
+  return ahead != 0 ? ahead > 0 : rank_of(answer) > rank_of(than);
 }
 
 standing_list merge_standings(standing_list a, standing_list b) {

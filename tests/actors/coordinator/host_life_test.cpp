@@ -194,6 +194,16 @@ TEST_F(replaced_tpm_test, is_asked_of_a_host_that_can_be_reached) {
   EXPECT_EQ(forgotten(), 0U);
 }
 
+TEST_F(key_access_test, an_acceptance_outranks_a_refusal_of_the_same_second_at_another_node) {
+  for (const auto& accepting : nodes()) {
+    for (const auto& id : nodes())
+      at(id).instead["POST /keys/v1/admin/providers/disk/hosts/h1/explain"] =
+          test::json_answer(R"({"at": 5, "gets_keys": false, "attestation_failed": true})");
+    judged(accepting, 5, true);
+    EXPECT_EQ(object_of(ask()).at("gets_keys"), true) << accepting;
+  }
+}
+
 TEST_F(key_access_test, is_what_the_node_says_that_judged_the_host_last) {
   judged("n1", 10, true);
   judged("n2", 30, false);
