@@ -184,14 +184,15 @@ def main() -> None:
             raise SystemExit(f"cannot record {given.name}: {target} exists. Choose another --name or --out.")
     folder.mkdir(parents=True, exist_ok=True)
     # A recording that fails must leave nothing that looks like a release.
-    with tempfile.TemporaryDirectory(prefix=".unfinished-", dir=folder) as temporary:
+    # The data also names its own files, and these paths must not be those of a checkout.
+    with tempfile.TemporaryDirectory(prefix="custos-released-") as temporary:
         made = pathlib.Path(temporary)
         if not given.only_site:
             make(binaries, given.name, made)
             make_host_keys(binaries, made / f"{given.name}-host-keys")
         make_site(binaries, made / last.name)
         for part in list(made.iterdir()):
-            part.rename(folder / part.name)
+            shutil.move(part, folder / part.name)
 
 
 if __name__ == "__main__":

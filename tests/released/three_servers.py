@@ -1,5 +1,6 @@
 """Records a site of three servers as `custos init` and `custos join` leave it, with the register of keys,
-audit copies, a stored login, and a host that has a data volume and a transit client."""
+audit copies, a stored login, a user with a second factor, and a host that has a data volume and a transit
+client."""
 
 from __future__ import annotations
 
@@ -78,6 +79,12 @@ def record_transit_client(site: Site) -> dict[str, str]:
             "ciphertext": made["ciphertext"]}
 
 
+def record_user(site: Site) -> dict[str, str]:
+    """Adds a user with a second factor, and returns the name, the password and the factor's secret."""
+    site.machines[LAPTOP].run(f"echo '{PASSPHRASE}' | custos user add ann --roles Auditor --password-file -")
+    return {"name": "ann", "password": PASSPHRASE, "secret": site.custos("user second-factor ann")["secret"]}
+
+
 def wait_replicated(site: Site) -> None:
     """Waits until all nodes have the same register, and each node's audit log has a complete copy."""
     def is_copied(server: str) -> bool:
@@ -95,7 +102,7 @@ def record(site: Site, out: pathlib.Path) -> dict[str, Any]:
     add_machines(site)
     follow_first_steps(site)
     manifest: dict[str, Any] = {"servers": SERVERS, "keys": record_keys(site), "volume": record_volume(site),
-                                "transit": record_transit_client(site)}
+                                "transit": record_transit_client(site), "user": record_user(site)}
     site.systemctl("stop", [HOST])
     wait_replicated(site)
     manifest["register"] = site.register_of(SERVERS[0])

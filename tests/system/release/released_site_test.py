@@ -10,6 +10,7 @@ import pathlib
 import shlex
 import sys
 import tempfile
+import time
 import unittest
 
 import machines
@@ -17,6 +18,7 @@ from released import RELEASED, last_record_time, recorded_with
 from released_site import (ADDRESSES, AUDIT_COPIES, HOST, LAPTOP, NODE_LOG, SERVERS, VOLUME, RecordedSite,
                            node_url)
 from released_test import missing
+from small_site import code_of
 from stack import Failed, test_arguments, wait_for, whole_lines
 
 BINARIES = pathlib.Path()
@@ -146,9 +148,27 @@ done""")
         self.assertEqual(opened["plaintext"], client["plaintext"])
 
 
+class SiteWithUser(ReleasedSite):
+    """Recordings since 0.3.0 have a user, whose second factor is stored in sealed form."""
+
+    def test_the_user_still_needs_the_second_factor(self):
+        user = self.manifest["user"]
+
+        def log_in(code):
+            return self.laptop.run(f"echo '{user['password']}{code}' | custos --user {user['name']} "
+                                   "--user-password-file - role list", check=False).returncode
+
+        self.assertEqual(log_in(""), DENIED)
+        step = (int(time.time()) + int(self.site.clock["FAKETIME"])) // 30
+        self.assertEqual(log_in(code_of(user["secret"], step)), 0)
+
+
 def load_tests(loader, _tests, _pattern):
-    return unittest.TestSuite(loader.loadTestsFromTestCase(type(data.name, (ReleasedSite,), {"data": data}))
-                              for data in RECORDINGS)
+    def tests_of(data):
+        has_user = "user" in json.loads((data / "manifest.json").read_text())
+        return type(data.name, (SiteWithUser if has_user else ReleasedSite,), {"data": data})
+
+    return unittest.TestSuite(loader.loadTestsFromTestCase(tests_of(data)) for data in RECORDINGS)
 
 
 if __name__ == "__main__":
