@@ -136,7 +136,7 @@ result<void> import_services(session& s, const exchange_arguments& a) {
         return address_of(p.entry) == address_of(entry);
       });
       if (found == present.end()) {
-        CUSTOS_TRY(row["service"], register_service(s, kind, entry));
+        CUSTOS_TRY(row["service"], ensure_service(s, kind, entry));
         report.add(std::move(row), "registered", {});
         continue;
       }

@@ -151,7 +151,7 @@ private:
       return cli::forget_service(session_, named.kind, id);
     read_document(step_.wanted, named.entry);
     CUSTOS_TRY(id, step_.what == action::create
-                       ? cli::register_service(session_, named.kind, named.entry)
+                       ? cli::ensure_service(session_, named.kind, named.entry)
                        : cli::replace_service(session_, named.kind, id, named.entry));
     return {};
   }

@@ -249,8 +249,12 @@ result<std::vector<registered_service>> registered_services(session& s, service_
     registered_service one;
     CUSTOS_TRY(one.id, o.string("service", service_text_bytes_max));
     // A summary lacks the certificates.
-    CUSTOS_TRY(const auto info, s.ask("GET", path + "/" + segment(one.id)));
-    CUSTOS_TRY(auto whole, json::reader_of(info));
+    const auto info = s.ask("GET", path + "/" + segment(one.id));
+    if (!info && info.failure().code == errc::not_found)
+      continue; // The coordinator has just dropped the service of a removed node.
+    if (!info)
+      return info.failure();
+    CUSTOS_TRY(auto whole, json::reader_of(*info));
     CUSTOS_TRY(one.entry, read_entry(whole, "trust_authority_cluster"));
     out.push_back(std::move(one));
   }
@@ -263,8 +267,21 @@ result<std::string> register_service(session& s, service_kind kind, const servic
   return id_in(id);
 }
 
+result<std::string> ensure_service(session& s, service_kind kind, const service_entry& entry) {
+  auto id = register_service(s, kind, entry);
+  if (id || id.failure().code != errc::already_exists)
+    return id;
+  CUSTOS_TRY(const auto registered, registered_services(s, kind));
+  for (const auto& one : registered)
+    if (address_of(one.entry) == address_of(entry) && differences(one.entry, entry).empty())
+      return one.id;
+  return id;
+}
+
 result<void> forget_service(session& s, service_kind kind, const std::string& id) {
-  CUSTOS_CHECK(s.ask("DELETE", registry_path(kind) + "/" + segment(id)));
+  const auto deleted = s.ask("DELETE", registry_path(kind) + "/" + segment(id));
+  if (!deleted && deleted.failure().code != errc::not_found)
+    return deleted.failure();
   return {};
 }
 
@@ -275,7 +292,7 @@ result<std::string> replace_service(session& s, service_kind kind, const std::st
     CUSTOS_CHECK(leave_service(s, kind, cluster, id));
   const auto renew = [&]() -> result<std::string> {
     CUSTOS_CHECK(forget_service(s, kind, id));
-    CUSTOS_TRY(auto next, register_service(s, kind, entry));
+    CUSTOS_TRY(auto next, ensure_service(s, kind, entry));
     for (const auto& cluster : users)
       CUSTOS_CHECK(use_service(s, kind, cluster, next));
     return next;
@@ -321,6 +338,8 @@ result<void> change_use(session& s, service_kind kind, const std::string& truste
       now && std::any_of(now->begin(), now->end(), [&id](const auto& u) { return u.second == id; });
   if (!now || in_use != used)
     return told.failure();
+  if (told.failure().code == (used ? errc::already_exists : errc::not_found))
+    return {}; // The coordinator, which follows the nodes, made the change first.
   warn("not every host of " + trusted_cluster + " knows its services yet (" +
        told.failure().message + "); remediate them when they are back");
   return {};

@@ -80,6 +80,10 @@ struct registered_service {
 result<std::vector<registered_service>> registered_services(session& s, service_kind kind);
 /// Gives the id.
 result<std::string> register_service(session& s, service_kind kind, const service_entry& entry);
+/// Registers a service and returns its id. It also succeeds if an equal service was registered in
+/// the meantime, as the coordinator does when a node joins.
+result<std::string> ensure_service(session& s, service_kind kind, const service_entry& entry);
+/// Deletes a service from the registry. It also succeeds if the service is gone already.
 result<void> forget_service(session& s, service_kind kind, const std::string& id);
 /// The contract has no change: trusted clusters that use the service are taken off it, it is
 /// registered anew, and they are put back. An error says which clusters are without it.

@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
 """Hosts get the addresses of the nodes: by `services use` while one is off, and by following the nodes."""
 
+import os
 import pathlib
+import pty
 import shutil
+import subprocess
 import tempfile
 import unittest
 
@@ -90,6 +93,48 @@ class Following(unittest.TestCase):
         s.custos("services", "follow", "--stop")
         plan = s.custos("apply", "-f", file, "--dry-run", check=False).stdout
         self.assertRegex(plan, r"create .* kms \S+:1 ")
+
+    def apply_with_a_change_after_the_plan(self, s, file, change):
+        """Returns the steps and the warnings of `apply`. It calls `change` while the command asks whether to
+        delete a provider."""
+        s.custos("provider", "create", f"spare-{file.stem}", "--native")
+        near, far = pty.openpty()
+        self.addCleanup(os.close, near)
+        self.addCleanup(os.close, far)
+        with subprocess.Popen([BINARIES / "custos", "apply", "-f", file, "--prune"], stdin=far, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                              env={**os.environ, **s.administrator_environment()}) as apply:
+            try:
+                self.assertTrue(any("Type yes" in line for line in apply.stderr))
+                change()
+            finally:
+                os.write(near, b"yes\n")
+            steps, warnings = apply.communicate(timeout=300)
+        self.assertEqual(apply.returncode, 0, steps + warnings)
+        return steps, warnings
+
+    def test_apply_accepts_services_that_were_added_or_dropped_after_its_plan(self):
+        s = self.start(("n1",))
+        without, with_services = s.folder / "without.yaml", s.folder / "with.yaml"
+        s.custos("export", "-o", without)
+        s.custos("services", "follow", "demo")
+        s.custos("export", "-o", with_services)
+        services = s.custos_json("services", "list")
+
+        def drop_services():
+            for one in services:
+                s.custos("services", "leave", one["service"], "--kind", one["kind"])
+                s.custos("services", "forget", one["service"], "--kind", one["kind"])
+
+        for file, change, action, after in (
+                (without, drop_services, "delete", []),
+                (with_services, lambda: s.custos("services", "follow", "demo"), "create", services)):
+            with self.subTest(action):
+                steps, warnings = self.apply_with_a_change_after_the_plan(s, file, change)
+                for kind in ("service", "used service"):
+                    self.assertRegex(steps, rf"{action} +{kind} +kms .* done")
+                self.assertNotIn("not every host", warnings)
+                self.assertEqual(s.custos_json("services", "list"), after)
 
     def test_hosts_keep_their_keys_when_all_nodes_are_replaced(self):
         s = self.start(("n1", "n2", "n3"))
