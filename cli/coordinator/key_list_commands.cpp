@@ -34,6 +34,20 @@ std::string closing_question(const bj::array& people) {
   return out + "Remove any that you do not know with `custos admin remove NAME --key-id ID`.";
 }
 
+/// Warns of each key with the coordinators' name that belongs to no server. `risk` describes what
+/// such a key can do.
+void warn_of_keys_without_server(const session& s, const bj::array& people,
+                                 const std::string& risk) {
+  for (const auto& item : rows_of_accepted_keys(people))
+    if (const auto& row = item.get_object();
+        json::text_of(row, "name") == protocol::coordinator_owner &&
+        json::text_of(row, "server").empty())
+      s.warn("the key " + json::text_of(row, "key") + " of `coordinator` " + risk +
+             ", and no server is known to use it. If none does, run `custos admin remove "
+             "coordinator --key-id " +
+             json::text_of(row, "key") + "`");
+}
+
 result<bj::value> close_key_list(session& s, const bool& yes) {
   CUSTOS_TRY(const auto policy, s.ask("GET", with_cluster(s, key_policy_path)));
   if (json::is_true(json::object_in(policy), "closed")) {
@@ -50,6 +64,7 @@ result<bj::value> close_key_list(session& s, const bool& yes) {
   if (!keyless.empty())
     s.warn("no key of " + text::joined(keyless) +
            " has been used since the upgrade, so they need a new login from `custos admin token`");
+  warn_of_keys_without_server(s, people, "stays an administrator");
   if (!rows_of_accepted_keys(people).empty())
     CUSTOS_CHECK(confirm_at_terminal(s, yes, closing_question(people)));
   CUSTOS_TRY(auto closed, change_key_policy(s, {.closed = true}));
@@ -94,20 +109,6 @@ result<void> confirm_lapses(session& s, std::int64_t days, bool yes) {
   return confirm_at_terminal(s, yes, "Their owners then need a new login.");
 }
 
-/// Warns of keys with the coordinators' name that belong to no server, because they need no code.
-result<void> warn_of_keys_without_code(session& s) {
-  CUSTOS_TRY(const auto all, s.ask("GET", with_cluster(s, administrators_path)));
-  for (const auto& item : rows_of_accepted_keys(all.is_array() ? all.get_array() : bj::array()))
-    if (const auto& row = item.get_object();
-        json::text_of(row, "name") == protocol::coordinator_owner &&
-        json::text_of(row, "server").empty())
-      s.warn("the key " + json::text_of(row, "key") +
-             " of `coordinator` needs no code, and no server is known to use it. If none does, run "
-             "`custos admin remove coordinator --key-id " +
-             json::text_of(row, "key") + "`");
-  return {};
-}
-
 result<bj::value> show_or_set_key_policy(session& s, const key_policy_arguments& a) {
   protocol::key_policy_change change;
   if (a.opens)
@@ -119,8 +120,10 @@ result<bj::value> show_or_set_key_policy(session& s, const key_policy_arguments&
     return s.ask("GET", with_cluster(s, key_policy_path));
   if (a.lapse_days)
     CUSTOS_CHECK(confirm_lapses(s, *a.lapse_days, a.yes));
-  if (change.requires_code.value_or(false))
-    CUSTOS_CHECK(warn_of_keys_without_code(s));
+  if (change.requires_code.value_or(false)) {
+    CUSTOS_TRY(const auto all, s.ask("GET", with_cluster(s, administrators_path)));
+    warn_of_keys_without_server(s, all.is_array() ? all.get_array() : bj::array(), "needs no code");
+  }
   CUSTOS_TRY(auto policy, change_key_policy(s, change));
   if (change.requires_code.value_or(false))
     s.say("Run `custos admin unlock CODE` before backups and changes of access. Administrators "

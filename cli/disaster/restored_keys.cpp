@@ -61,12 +61,12 @@ result<std::vector<std::string>> end_keys_of_lost_servers(backup::cluster_conten
   std::vector<std::string> warnings;
   auto coordinators = stored_withdrawal(*config, std::string(protocol::coordinator_owner));
   for (const auto& [name, key] : config->accepted_keys) {
-    if ((key.server.empty() && !coordinator::may_be_login_of_init(key)) ||
-        (own && own->name == name))
+    if (own && own->name == name)
       continue;
-    if (protocol::is_coordinator_key(key))
+    if (protocol::is_coordinator_key(key)) // An open list collects a key without its server.
       coordinators.keys.push_back(key.key_id);
-    else if (!key.owner.starts_with(protocol::root_login_prefix))
+    else if (key.server.empty() ? coordinator::may_be_login_of_init(key)
+                                : !key.owner.starts_with(protocol::root_login_prefix))
       warnings.push_back(coordinator::stored_login_warning(key));
   }
   if (!coordinators.keys.empty()) {

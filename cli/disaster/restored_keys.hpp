@@ -11,9 +11,9 @@ namespace custos::cli {
 result<cluster::client_credentials> issue_for_restore(backup::cluster_content& content,
                                                       const std::string& name);
 
-/// Withdraws the coordinators' keys and the logins of root that lay on the lost servers, and adds
-/// that to `out`. The login that is stored on this machine stays, and is put on the list. Returns a
-/// warning for each person's login that a lost server had.
+/// Withdraws all keys of coordinators, and the logins of root that lay on the lost servers, and
+/// adds that to `out`. The login that is stored on this machine stays, and is put on the list.
+/// Returns a warning for each person's login that a lost server had.
 result<std::vector<std::string>> end_keys_of_lost_servers(backup::cluster_content& content,
                                                           repeated_changes& out);
 
