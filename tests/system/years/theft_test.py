@@ -142,6 +142,32 @@ done
         done = self.run_on("n2", "custos restore backups --passphrase-file backups/secret")
         self.assertIn("custos admin remove admin --key-id", done.stderr)
 
+    def test_a_lost_servers_key_that_an_open_list_has_collected_ends_with_the_next_restore(self):
+        use_stolen_key = (f"{CURL} --insecure --cert stolen/coordinator.crt --key stolen/coordinator.key "
+                          f"{node_url('n1')}/cluster/v1/status")
+
+        def restore_on_new_servers():
+            self.copy("n1", "custos-backups", LAPTOP)
+            self.site.renew(*SERVERS)
+            for folder in ("custos-backups", "stolen"):
+                self.copy(LAPTOP, folder, "n1")
+            return self.run_on("n1", f"custos restore custos-backups {secret}")
+
+        secret = "--passphrase-file stolen/backup-passphrase"
+        self.upgrade()
+        self.run_on("n1", "mkdir stolen; cp /etc/custos/coordinator.* .config/custos/*-passphrase stolen")
+        self.copy("n1", "stolen", LAPTOP)
+        self.assertIn("custos admin close-list", restore_on_new_servers().stderr)
+        self.run_on(LAPTOP, use_stolen_key)
+        self.wait_result("n1", "custos admin list --keys",
+                         lambda done: done.stdout.count("\ncoordinator ") == 2)
+        self.assertIn("custos admin remove coordinator --key-id",
+                      self.run_on("n1", "custos admin close-list").stderr)
+        self.run_on("n1", f"rm -r custos-backups; custos backup create {secret}")
+        self.run_on(LAPTOP, f"rm -r custos-backups; {use_stolen_key}")
+        restore_on_new_servers()
+        self.assert_fails(LAPTOP, use_stolen_key, "error: 403")
+
     def test_an_upgraded_site_rekeys_twice_while_its_host_is_off(self):
         self.upgrade()
         self.site.systemctl("stop", ["n2", HOST])
