@@ -4,7 +4,7 @@
 #                               folder. Its bin/ is meant for the PATH. For another PROCESSOR, such as
 #                               aarch64, its subfolder of that name has GCC's libraries for that processor.
 #   toolchain.sh --if-outdated  does the same only if a tool in the PATH is too old or missing
-# It fails with exit code 69 if it has to install something and micromamba is missing.
+# It fails with exit code 69 if it has to install something and micromamba is missing or fails.
 set -euo pipefail
 gcc=16 cmake=4.4 node=26
 folder=${XDG_CACHE_HOME:-$HOME/.cache}/custos-toolchain/gcc$gcc-cmake$cmake-node$node
@@ -34,10 +34,16 @@ install_packages() {
     echo "dev: $reason. Install micromamba, and ./dev will fetch them from conda-forge." >&2
     exit 69
   fi
+  # micromamba needs the system's CAs, which a minimal Debian lacks.
+  [ -e /etc/ssl/certs/ca-certificates.crt ] ||
+    "$(dirname "${BASH_SOURCE[0]}")/install-dependencies.sh" packaging/demo-packages.txt >&2 9>&-
   printf '\033[1m== installing %s from conda-forge\033[0m\n' "${*:2}" >&2
   rm -rf "$prefix"
   micromamba create --yes --quiet --root-prefix "$folder/downloads" --prefix "$prefix" --override-channels \
-    --channel conda-forge "${@:2}" >&2 </dev/null 9>&-
+    --channel conda-forge "${@:2}" >&2 </dev/null 9>&- || {
+    echo "dev: micromamba could not install ${*:2}. To see why, run: micromamba search --channel conda-forge cmake" >&2
+    exit 69
+  }
   touch "$prefix.complete"
 }
 

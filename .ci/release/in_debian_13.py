@@ -23,6 +23,7 @@ apt-get install --yes ./custos_*.deb ./custos-node_*.deb ./custos-coordinator_*.
 custos demo""",
 }
 NETWORK_VARIABLES = ("http_proxy", "https_proxy", "no_proxy", "npm_config_registry")
+EXTRA_CAS = "usr/local/share/ca-certificates/outer-machine.crt"
 
 
 def run(*command: str | pathlib.Path) -> str:
@@ -53,8 +54,10 @@ def run_in(root: pathlib.Path, script: str) -> int:
     environment = {name: os.environ[name] for name in NETWORK_VARIABLES if name in os.environ}
     environment.update(DEBIAN_FRONTEND="noninteractive", LANG="C.UTF-8", PYTHONUNBUFFERED="1")
     if certificates := os.environ.get("NODE_EXTRA_CA_CERTS"):
-        shutil.copy(certificates, root / "etc/npm-certificates.pem")
-        environment["NODE_EXTRA_CA_CERTS"] = "/etc/npm-certificates.pem"
+        # Programs other than npm trust these CAs only once ./dev has installed ca-certificates.
+        (root / EXTRA_CAS).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(certificates, root / EXTRA_CAS)
+        environment["NODE_EXTRA_CA_CERTS"] = f"/{EXTRA_CAS}"
     cache = debian_root.CACHE / "trixie-build-cache"
     cache.mkdir(exist_ok=True)
     return subprocess.run(
