@@ -153,6 +153,13 @@ def _give(w, giver, receiver, how):
     return w.require(done, not w.kept.restored and "the limit is 1024" not in done.text)
 
 
+def _discard_unregistered_keys(w, tpm):
+    """A hand-over that has warned promises nothing about the giver's keys that the register lacks."""
+    for name, key in list(w.model.keys.items()):
+        if (key.maker, key.owner) == (tpm, "host") and w.files[name].was_forgotten:
+            discard_key(w, name)
+
+
 def _pairs(w):
     return [pair for pair in each(w.config.hosts, w.config.hosts) if pair[0] != pair[1]]
 
@@ -160,6 +167,8 @@ def _pairs(w):
 @step(3, lambda w: [(*pair, how) for pair in _pairs(w) for how in ("copy", "move")], "keys")
 def give_keys(w, giver, receiver, how):
     if done := _give(w, giver, receiver, how):
+        if "may_miss_keys" in done.out or "has not listed all of its keys" in done.err:
+            _discard_unregistered_keys(w, w.config.hosts[giver].tpm)
         w.model.hand_over(w.config.hosts[giver].tpm, w.config.hosts[receiver].tpm, how == "move")
     return done
 
