@@ -36,6 +36,13 @@ withdrawal stored_withdrawal(const config_snapshot& config, const std::string& n
   return found == config.withdrawals.end() ? withdrawal{name} : found->second;
 }
 
+std::string ended_key_warning(const accepted_key& key) {
+  return "the key " + coordinator::short_key_id(key) +
+         " of `coordinator` no longer works, because a lost server may have had it. If another "
+         "machine uses it, give that machine a new one from `custos cluster certificate --name "
+         "coordinator`";
+}
+
 } // namespace
 
 result<cluster::client_credentials> issue_for_restore(backup::cluster_content& content,
@@ -63,11 +70,14 @@ result<std::vector<std::string>> end_keys_of_lost_servers(backup::cluster_conten
   for (const auto& [name, key] : config->accepted_keys) {
     if (own && own->name == name)
       continue;
-    if (protocol::is_coordinator_key(key)) // An open list collects a key without its server.
+    if (protocol::is_coordinator_key(key)) { // An open list collects a key without its server.
       coordinators.keys.push_back(key.key_id);
-    else if (key.server.empty() ? coordinator::may_be_login_of_init(key)
-                                : !key.owner.starts_with(protocol::root_login_prefix))
+      if (key.server.empty() && !protocol::is_withdrawn(key, *config))
+        warnings.push_back(ended_key_warning(key));
+    } else if (key.server.empty() ? coordinator::may_be_login_of_init(key)
+                                  : !key.owner.starts_with(protocol::root_login_prefix)) {
       warnings.push_back(coordinator::stored_login_warning(key));
+    }
   }
   if (!coordinators.keys.empty()) {
     CUSTOS_CHECK(put_offline(state, coordinators.name, coordinators));

@@ -13,7 +13,8 @@ result<cluster::client_credentials> issue_for_restore(backup::cluster_content& c
 
 /// Withdraws all keys of coordinators, and the logins of root that lay on the lost servers, and
 /// adds that to `out`. The login that is stored on this machine stays, and is put on the list.
-/// Returns a warning for each person's login that a lost server had.
+/// Returns a warning for each person's login that a lost server had, and for each withdrawn key
+/// whose server is unknown.
 result<std::vector<std::string>> end_keys_of_lost_servers(backup::cluster_content& content,
                                                           repeated_changes& out);
 

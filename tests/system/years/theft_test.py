@@ -165,8 +165,9 @@ done
                       self.run_on("n1", "custos admin close-list").stderr)
         self.run_on("n1", f"rm -r custos-backups; custos backup create {secret}")
         self.run_on(LAPTOP, f"rm -r custos-backups; {use_stolen_key}")
-        restore_on_new_servers()
+        warnings = restore_on_new_servers().stderr
         self.assert_fails(LAPTOP, use_stolen_key, "error: 403")
+        self.assertEqual(warnings.count("of `coordinator` no longer works"), 1, warnings)
 
     def test_an_upgraded_site_rekeys_twice_while_its_host_is_off(self):
         self.upgrade()
