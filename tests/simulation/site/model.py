@@ -47,7 +47,7 @@ class Image:
     firmware: frozenset = NOTHING  # The others that it accepts.
     withdrawn: frozenset = NOTHING
     audit_only: bool = False
-    is_old: bool = False  # An earlier release has made it, so it does not pass its own firmware on.
+    is_old: bool = False  # A release before 0.2.0 has made it, so it does not pass its own firmware on.
 
     def parts(self):
         return {self.kernel, self.own_firmware, *self.firmware}

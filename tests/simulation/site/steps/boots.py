@@ -1,5 +1,8 @@
 """Images, approvals and firmware. Version N of an image has the kernel kN."""
 
+import json
+import tarfile
+
 from model import NOTHING, Image, family, update
 from rig.agents import FIRMWARE, KERNELS
 from rig.callers import AUTHORITY, FLEET
@@ -22,10 +25,16 @@ def stored_labels(w):
     return {name: f"{family(name)}-{image['version']}" for name, image in w.stored("base-images").items()}
 
 
+def _lists_firmware(file):
+    """Returns whether an exported image lists its own firmware, as it does since 0.2.0."""
+    with tarfile.open(file) as archive:
+        return "own_firmware" in json.load(archive.extractfile("image.json"))["image"]
+
+
 @step(1.5, lambda w: each(set(LABELS) - set(w.config.images), FIRMWARE)
       if len(w.config.images) < IMAGES_MAX else [], "images", is_basic=True)
 def import_image(w, label, firmware):
-    # An earlier release exports no list of firmware, so its files are not used after an upgrade.
+    # An earlier release may export no list of firmware, so its files are not used after an upgrade.
     (name, version), file = label.split("-"), f"{'old-' * w.is_earlier}{label}-{firmware}.tgz"
     if not (w.folder / file).exists():
         w.custos(f"image export --event-log stock/{firmware}-k{version}.log --name {name} --image-version "
@@ -34,7 +43,7 @@ def import_image(w, label, firmware):
         newest = [Image("", firmware), *(w.config.images[one] for one in versions(w, name))][-1]
         inherited = (newest.firmware | newest.named()) - newest.withdrawn - {firmware}
         w.config.images[label] = Image(f"k{version}", firmware, inherited, newest.withdrawn,
-                                       is_old=w.is_earlier)
+                                       is_old=w.is_earlier and not _lists_firmware(w.folder / file))
     return done
 
 
