@@ -190,6 +190,10 @@ class Config:
         for name, host in self.hosts.items():
             update(self.hosts, name, approvals=frozenset(one for one in host.approvals if one[0] != label))
 
+    def withdrawn_from(self, name):
+        """Returns the firmware that any version of an image has withdrawn."""
+        return NOTHING.union(*(one.withdrawn for label, one in self.images.items() if family(label) == name))
+
     def reverse(self, before, after):
         """Takes back what differs between two earlier states, and keeps all later changes."""
         for name, rows in vars(self).items():

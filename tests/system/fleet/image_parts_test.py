@@ -156,6 +156,24 @@ class ImageParts(FleetTest):
         self.assertRegex(self.custos("image", "firmware", "web"),
                          dbx["id"] + " +dbx +withdrawn in 3; accepted in 1")
 
+    def test_a_deleted_version_that_an_old_file_brings_back_refuses_withdrawn_firmware(self):
+        a, b, export = self.first, self.second, self.folder / "site.yaml"
+        self.custos("export", "-o", export)
+        a.install("6.1.0-2")
+        self.assertFalse(self.boots(a))
+        self.import_version(a, 2)
+        self.custos("image", "delete", "web", "1", "--yes")
+        [firmware] = self.listed("firmware")
+        self.custos("image", "firmware", "web", "--withdraw", firmware["id"], "--yes")
+        warnings = self.script("apply", "-f", export).stderr
+        self.assertFalse(self.attests(b))
+        self.assertIn("gets the withdrawals of the other versions of web", warnings)
+        change = self.last_change()
+        self.custos("apply", "-f", export)
+        self.assertEqual(self.last_change(), change)
+        self.custos("image", "firmware", "web", "--approve", firmware["id"])
+        self.assertTrue(self.attests(b))
+
     def test_the_former_dbx_is_shown_when_its_firmware_is_withdrawn(self):
         a, b = self.first, self.second
         [firmware], [dbx] = self.listed("firmware"), self.listed("dbx")

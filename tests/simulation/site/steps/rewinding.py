@@ -3,7 +3,7 @@
 import re
 from dataclasses import replace
 
-from model import Group, Provider, update
+from model import Group, Provider, family, update
 from rig.callers import API, NODE_PORT
 from steps.access import OPTIONS
 from steps.boots import stored_labels
@@ -25,6 +25,17 @@ def remember_change(w, before, right):
     if len(new) == 1:
         w.changes[new[0]] = (before, w.config.copy(), right)
     return bool(new)
+
+
+def _add_withdrawals(config, labels):
+    """Gives versions that an undo has brought back the withdrawals of the others."""
+    others = config.copy()
+    for label in labels:
+        del others.images[label]
+    for label in labels:
+        image, more = config.images[label], others.withdrawn_from(family(label))
+        update(config.images, label, firmware=image.firmware - (more - image.withdrawn),
+               withdrawn=image.withdrawn | more)
 
 
 @step(5, lambda w: each(map(str, range(1, min(len(w.changes), UNDO_DEPTH) + 1))), "any")
@@ -49,6 +60,7 @@ def undo(w, back):
         for label in set(images) - set(w.config.images):
             w.config.images[label] = None
             w.config.delete_image(label)
+        _add_withdrawals(w.config, set(w.config.images) - set(images))
     return done
 
 
@@ -161,8 +173,11 @@ def apply(w, how):
     c.denials.update(file.denials)
     c.trusted.update(file.trusted)
     c.settings.update({name: value for name, value in file.settings.items() if value})
-    for label, image in file.images.items():
+    for label in sorted(file.images, key=list(w.kept.exported_labels.values()).index):
+        image = file.images[label]
         now = image if drops else c.images.get(label, image)
+        if label not in c.images and not w.is_earlier:
+            now = replace(image, withdrawn=c.withdrawn_from(family(label)))
         c.images[label] = replace(image, firmware=image.firmware or now.firmware,
                                   withdrawn=image.withdrawn or now.withdrawn,
                                   audit_only=image.audit_only or now.audit_only)
