@@ -159,20 +159,20 @@ class ImageParts(FleetTest):
     def test_a_deleted_version_that_an_old_file_brings_back_refuses_withdrawn_firmware(self):
         a, b, export = self.first, self.second, self.folder / "site.yaml"
         self.custos("export", "-o", export)
-        a.install("6.1.0-2")
-        self.assertFalse(self.boots(a))
-        self.import_version(a, 2)
+        b.install("6.1.0-2")
+        self.assertFalse(self.boots(b))
+        self.import_version(b, 2)
         self.custos("image", "delete", "web", "1", "--yes")
         [firmware] = self.listed("firmware")
         self.custos("image", "firmware", "web", "--withdraw", firmware["id"], "--yes")
         warnings = self.script("apply", "-f", export).stderr
-        self.assertFalse(self.attests(b))
+        self.assertFalse(self.attests(a))
         self.assertIn("gets the withdrawals of the other versions of web", warnings)
         change = self.last_change()
         self.custos("apply", "-f", export)
         self.assertEqual(self.last_change(), change)
         self.custos("image", "firmware", "web", "--approve", firmware["id"])
-        self.assertTrue(self.attests(b))
+        self.assertTrue(self.attests(a))
 
     def test_the_former_dbx_is_shown_when_its_firmware_is_withdrawn(self):
         a, b = self.first, self.second
