@@ -38,5 +38,7 @@ set(CMAKE_SKIP_BUILD_RPATH ON)
 if(CUSTOS_WITH_CAF)
   custos_from_source(caf_core libcaf-dev libcaf_core/src/*.cpp)
   set_target_properties(caf_core PROPERTIES UNITY_BUILD ON)
+  # Without optimisation, libstdc++ checks shared pointers, and CAF dereferences a null one to an empty tuple.
+  target_compile_definitions(caf_core PRIVATE $<$<CONFIG:Debug>:_GLIBCXX_NO_ASSERTIONS>)
   custos_replace_library(CAF::core "${CMAKE_BINARY_DIR}/libcaf_core.a")
 endif()
