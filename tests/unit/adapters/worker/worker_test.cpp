@@ -1,5 +1,6 @@
 #include "adapters/worker/worker.hpp"
 
+#include <future>
 #include <gtest/gtest.h>
 #include <latch>
 #include <thread>
@@ -53,11 +54,11 @@ TEST(worker_test, a_call_keeps_its_place_until_it_is_answered) {
   std::vector<result<int>> answers;
   const callback done = [&](const result<int>& one) { answers.push_back(one); };
   callback reply;
-  std::latch has_run(1);
+  std::promise<void> has_run; // ThreadSanitizer cannot see the ordering that a latch provides.
   worker thread(1, 0, "the test");
   thread.serve(limit, done, [&](const callback& given) { reply = given; });
-  const auto timer = thread.after(std::chrono::milliseconds(0), [&] { has_run.count_down(); });
-  has_run.wait();
+  const auto timer = thread.after(std::chrono::milliseconds(0), [&] { has_run.set_value(); });
+  has_run.get_future().wait();
   thread.serve(limit, done, [](const callback&) { ADD_FAILURE() << "it was refused"; });
   std::exchange(reply, nullptr)(7);
   ASSERT_EQ(answers.size(), 2U);
