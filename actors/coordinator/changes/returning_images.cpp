@@ -1,6 +1,7 @@
 #include "actors/coordinator/changes/returning_images.hpp"
 
 #include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/images/image_firmware.hpp"
 #include "actors/coordinator/images/image_versions.hpp"
 #include "adapters/json/json.hpp"
