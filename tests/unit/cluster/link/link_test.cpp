@@ -136,7 +136,11 @@ TEST_F(link_test, comes_back_when_the_peer_does) {
   const auto identity = cluster_.node("b");
   {
     test_node b(pool_, identity);
-    join({&a, &b});
+    // Only `a` can connect. A second connection could become the link while `b` stops.
+    ASSERT_TRUE(a.link->set_members({b.member()}).ok());
+    ASSERT_TRUE(b.link->set_members({{"a", "127.0.0.1", 1}}).ok());
+    b.link->start();
+    a.link->start();
     ASSERT_TRUE(a.record.wait_up("b"));
   }
   ASSERT_TRUE(a.record.wait_down("b"));
