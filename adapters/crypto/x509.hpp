@@ -82,6 +82,12 @@ private:
   std::shared_ptr<const bytes> der_ = std::make_shared<const bytes>();
 };
 
+/// Returns whether two lists are about the same certificates, so that the newer replaces the older.
+inline bool have_same_scope(const certificate_revocation_list& a,
+                            const certificate_revocation_list& b) {
+  return a.issuer() == b.issuer() && a.scope() == b.scope();
+}
+
 /// Largest CRL read, in octets.
 inline constexpr std::size_t crl_bytes_max = 1U << 20U;
 /// Exactly one list; trailing bytes are an error. The signature is verified with the path.

@@ -12,6 +12,7 @@
 #include "messages/protocol/decoded.hpp"
 #include "messages/protocol/impact/consent.hpp"
 #include "messages/protocol/kept_members.hpp"
+#include "messages/protocol/kept_refusals.hpp"
 #include "messages/protocol/stored_objects.hpp"
 
 namespace custos::cli {
@@ -115,6 +116,11 @@ result<void> keep_current_state(const session& s, const object_address& address,
     for (const auto& member :
          protocol::keep_unmentioned(address.kind, current, mentioned, restored))
       s.warn(address.name + " keeps " + member + ", which the backup does not have");
+  if (s.options().yes)
+    return {};
+  CUSTOS_TRY(const auto entries, protocol::keep_refusals(address.kind, current, restored));
+  for (const auto& entry : entries)
+    s.warn(address.name + " keeps " + entry + ", which the backup does not have");
   return {};
 }
 

@@ -1,5 +1,7 @@
 #include "cli/declarative/plan.hpp"
 
+#include "actors/coordinator/images/image_firmware.hpp"
+#include "actors/coordinator/images/image_versions.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/text/strings.hpp"
@@ -7,6 +9,7 @@
 #include "cli/declarative/documents.hpp"
 #include "messages/configuration/member_name.hpp"
 #include "messages/protocol/kept_members.hpp"
+#include "messages/protocol/kept_refusals.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -188,6 +191,8 @@ private:
     }
     if (there)
       CUSTOS_CHECK(keep_omitted(s, *present));
+    else if (key.kind == part::base_image)
+      CUSTOS_CHECK(keep_omitted(s, with_stored_withdrawals(key, object)));
     auto had = there ? *present : bj::object();
     if (key.kind == part::key_provider) {
       // A file that was exported before the provider had a primary key must not unset that key.
@@ -210,16 +215,34 @@ private:
     return {};
   }
 
+  /// Returns a version that is not stored, with the withdrawals of its image's stored versions.
+  [[nodiscard]] bj::object with_stored_withdrawals(const object_key& key,
+                                                   const bj::object& version) const {
+    const auto name = coordinator::version_in(key.name, version).name;
+    cluster::editable<base_image> out(version);
+    for (auto one = present_.objects.lower_bound({key.kind, key.cluster, ""});
+         one != present_.objects.end() && one->first.kind == key.kind; ++one)
+      if (one->first.cluster == key.cluster &&
+          coordinator::version_in(one->first.name, one->second).name == name)
+        coordinator::take_withdrawals(out, cluster::editable<base_image>(one->second));
+    return out.document();
+  }
+
   result<void> keep_omitted(step& s, const bj::object& stored) {
     const auto kind = object_kind_of(kind_name(s.key.kind));
     const auto found = wanted_.written.find(s.key);
     if (!kind || found == wanted_.written.end())
       return {};
     auto written = found->second;
-    if (options_.prune && options_.is_confirmed)
+    const bool keeps_nothing = options_.prune && options_.is_confirmed;
+    if (keeps_nothing)
       protocol::mention_all(*kind, stored, written);
     const auto before = s.wanted;
-    const auto members = protocol::keep_unmentioned(*kind, stored, written, s.wanted);
+    auto members = protocol::keep_unmentioned(*kind, stored, written, s.wanted);
+    if (!keeps_nothing) {
+      CUSTOS_TRY(const auto entries, protocol::keep_refusals(*kind, stored, s.wanted));
+      members.append_range(entries);
+    }
     if (s.wanted == before)
       return {};
     CUSTOS_TRY(s.wanted, canonical(s.key.kind, s.key.name, s.wanted));

@@ -1,13 +1,11 @@
 #include "actors/coordinator/changes/returning_images.hpp"
 
 #include "actors/coordinator/api/documents.hpp"
-#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/images/image_firmware.hpp"
 #include "actors/coordinator/images/image_versions.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
-#include "messages/protocol/kept_members.hpp"
 
 #include <algorithm>
 
@@ -85,24 +83,6 @@ async<image_writes> align_with_other_versions(const cluster_nodes& nodes,
     if (writes_image(write))
       align_write(write, stored, out);
   co_return out;
-}
-
-async<> add_omitted_withdrawals(const cluster_nodes& nodes, std::string object,
-                                boost::json::object& document) {
-  const auto name = version_in(object, document).name;
-  cluster::editable<base_image> image(document);
-  list_order order{{}, "base-images"};
-  order.each = [&](const kept_object& one) {
-    if (auto other = stored_object(one.document); version_in(one.name, other).name == name)
-      take_withdrawals(image, cluster::editable<base_image>(std::move(other)));
-    return true;
-  };
-  CUSTOS_CO_CHECK(co_await nodes.list(std::move(order)));
-  const auto written = document;
-  protocol::keep_unmentioned(object_kind::base_image, image.document(), written, document);
-  if (document != written)
-    add_warning(nodes, object + " gets the withdrawals of the other versions of " + name);
-  co_return result<void>();
 }
 
 } // namespace custos::coordinator

@@ -1,5 +1,5 @@
 #pragma once
-// Keeps the versions of an image in step when an undo, a backup or a file writes only some of them.
+// Keeps the versions of an image in step when an undo or a backup writes only some of them.
 
 #include "actors/coordinator/servers/cluster_nodes.hpp"
 #include "messages/protocol/config_batch.hpp"
@@ -16,11 +16,5 @@ struct image_writes {
 /// from another one. Fails if the images cannot be read.
 async<image_writes> align_with_other_versions(const cluster_nodes& nodes,
                                               protocol::config_writes writes);
-
-/// Adds the withdrawals of an image's stored versions to the document of a version that is not
-/// stored, and warns of that. A list of withdrawals that the document has itself stays as it is.
-/// Fails if the images cannot be read.
-async<> add_omitted_withdrawals(const cluster_nodes& nodes, std::string object,
-                                boost::json::object& document);
 
 } // namespace custos::coordinator

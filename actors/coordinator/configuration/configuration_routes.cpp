@@ -5,7 +5,6 @@
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/changes/journal.hpp"
-#include "actors/coordinator/changes/returning_images.hpp"
 #include "actors/coordinator/configuration/configuration_documents.hpp"
 #include "actors/coordinator/keys/key_handover.hpp"
 #include "actors/coordinator/providers/provider_documents.hpp"
@@ -111,8 +110,6 @@ async<> keep_what_is_left_out(const cluster_nodes& nodes, object_kind kind, std:
     co_return result<void>();
   CUSTOS_CO_TRY(const auto stored,
                 co_await nodes.read_if_there(std::string(to_string(kind)), name));
-  if (kind == object_kind::base_image && stored.empty())
-    co_return co_await add_omitted_withdrawals(nodes, name, given);
   for (const auto& member : protocol::keep_unmentioned(kind, stored, given, given))
     add_warning(nodes, name + " keeps " + member + ", which the request does not mention");
   co_return result<void>();

@@ -50,18 +50,13 @@ result<crl_list> crls_of(std::string_view body) {
   return out;
 }
 
-bool same_scope(const crypto::certificate_revocation_list& a,
-                const crypto::certificate_revocation_list& b) {
-  return a.issuer() == b.issuer() && a.scope() == b.scope();
-}
-
 /// Every list takes the place of the earlier one of its issuer and scope, or is added.
 result<void> merge_crls(tpm_ca& authority, const crl_list& added) {
   for (std::size_t i = 0; i < added.size(); ++i) {
     bytes* place = nullptr;
     for (auto& one : authority.crls) {
       const auto there = crypto::crl_from_der(one);
-      if (!there || !same_scope(*there, added[i]))
+      if (!there || !crypto::have_same_scope(*there, added[i]))
         continue;
       if (added[i].last_update() < there->last_update())
         return field_error(errc::invalid_argument, "/crls/" + std::to_string(i),

@@ -6,6 +6,7 @@ import uuid
 
 from servers import FleetTest, first_in, value_of
 
+from administrator import passphrase_file
 from joined_site import main
 
 X509 = uuid.UUID("a5c059a1-94e4-4aa7-87b5-ab155c2bf072").bytes_le
@@ -167,12 +168,33 @@ class ImageParts(FleetTest):
         self.custos("image", "firmware", "web", "--withdraw", firmware["id"], "--yes")
         warnings = self.script("apply", "-f", export).stderr
         self.assertFalse(self.attests(a))
-        self.assertIn("gets the withdrawals of the other versions of web", warnings)
+        self.assertIn("keeps withdrawn_firmware", warnings)
         change = self.last_change()
         self.custos("apply", "-f", export)
         self.assertEqual(self.last_change(), change)
         self.custos("image", "firmware", "web", "--approve", firmware["id"])
         self.assertTrue(self.attests(a))
+
+    def test_an_old_copy_that_lists_one_withdrawal_keeps_a_later_one(self):
+        a, b, export, backup = self.first, self.second, self.folder / "site.yaml", self.folder / "backup"
+        phrase = ("--passphrase-file", passphrase_file(self.stack))
+        [first] = self.listed("firmware")
+        b.firmware = 2
+        self.assertFalse(self.boots(b))
+        self.custos("image", "firmware", "web", "--from", b.name)
+        [second] = [one for one in self.listed("firmware") if one["id"] != first["id"]]
+        self.custos("image", "firmware", "web", "--withdraw", second["id"], "--yes")
+        self.custos("export", "-o", export)
+        self.custos("backup", "create", "--node", "n1", "--out", backup, *phrase)
+        for old, consent in ((("apply", "-f", export), ("--prune", "--yes")),
+                             (("backup", "restore-object", backup, "base-images/web", *phrase), ("--yes",))):
+            self.custos("image", "firmware", "web", "--withdraw", first["id"], "--yes")
+            change, warnings = self.last_change(), self.script(*old).stderr
+            self.assertFalse(self.attests(a), old)
+            self.assertIn(f"keeps the withdrawal of {first['id']}", warnings)
+            self.assertEqual(self.last_change(), change)
+            self.custos(*old, *consent)
+            self.assertEqual([self.attests(a), self.attests(b)], [True, False], old)
 
     def test_the_former_dbx_is_shown_when_its_firmware_is_withdrawn(self):
         a, b = self.first, self.second

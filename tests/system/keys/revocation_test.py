@@ -28,9 +28,9 @@ PEM = serialization.Encoding.PEM
 PROVIDERS = ("native", "remote")
 
 
-def make_crl(issuer, key, *serials):
+def make_crl(issuer, key, *serials, age_minutes=1):
     now = datetime.datetime.now(datetime.timezone.utc)
-    crl = x509.CertificateRevocationListBuilder(issuer.subject, now - datetime.timedelta(minutes=1),
+    crl = x509.CertificateRevocationListBuilder(issuer.subject, now - datetime.timedelta(minutes=age_minutes),
                                                 now + datetime.timedelta(days=1))
     for serial in serials:
         crl = crl.add_revoked_certificate(x509.RevokedCertificateBuilder(serial, now).build())
@@ -188,6 +188,20 @@ class Revocation(unittest.TestCase):
         self.stack.custos("trust", "settings", "--require-crls", "true")
         self.refused(self.one, 401, "gate-host")
         self.add_crl()
+        self.passes(self.one)
+
+    def test_an_old_file_does_not_replace_a_newer_crl(self):
+        s, export = self.stack, self.folder / "site.yaml"
+        self.addCleanup(self.remove_crls)
+        s.custos("trust", "add-crl", "tpm-maker", "--file",
+                 self.file_of("old.crl", make_crl(self.issuer, self.issuer_key, age_minutes=60)))
+        s.custos("export", "-o", export)
+        self.add_crl(self.serial_of_one)
+        done = s.custos("apply", "-f", export, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.refused(self.one, 401, "gate-host")
+        self.assertIn("keeps the CRL of", done.stderr)
+        s.custos("apply", "-f", export, "--prune", "--yes")
         self.passes(self.one)
 
     def test_a_changed_image_counts_at_the_next_request(self):

@@ -91,6 +91,18 @@ def _write_group(w, name, written, drops_joined):
     w.config.groups[name] = Group(written.hosts | kept, (written.hosts | kept) & now.joined, now.taken_out)
 
 
+def _write_images(w, file, drops):
+    """A file ends no withdrawal unless it `drops` them, or an earlier release applies it."""
+    before = w.config.copy()
+    for label, image in file.images.items():
+        now = image if drops else before.images.get(label, image)
+        withdrawn = image.withdrawn or now.withdrawn
+        if not drops and not w.is_earlier:
+            withdrawn |= now.withdrawn if label in before.images else before.withdrawn_from(family(label))
+        w.config.images[label] = replace(image, firmware=image.firmware or now.firmware, withdrawn=withdrawn,
+                                         audit_only=image.audit_only or now.audit_only)
+
+
 def _prune(w, file, drops):
     """With --yes, all that the file lacks must go. Otherwise the site chooses, and the checks show whether
     its choice was harmless."""
@@ -173,14 +185,7 @@ def apply(w, how):
     c.denials.update(file.denials)
     c.trusted.update(file.trusted)
     c.settings.update({name: value for name, value in file.settings.items() if value})
-    for label in sorted(file.images, key=list(w.kept.exported_labels.values()).index):
-        image = file.images[label]
-        now = image if drops else c.images.get(label, image)
-        if label not in c.images and not w.is_earlier:
-            now = replace(image, withdrawn=c.withdrawn_from(family(label)))
-        c.images[label] = replace(image, firmware=image.firmware or now.firmware,
-                                  withdrawn=image.withdrawn or now.withdrawn,
-                                  audit_only=image.audit_only or now.audit_only)
+    _write_images(w, file, drops)
     for name, group in file.groups.items():
         _write_group(w, name, group, drops)
     for name, provider in file.providers.items():
