@@ -114,7 +114,8 @@ class Config:
         return next((name for name, host in self.hosts.items() if host.tpm == tpm), None)
 
     def is_in(self, host, group):
-        return group in self.groups and any(fnmatchcase(host, entry) for entry in self.groups[group].hosts)
+        return host is not None and group in self.groups and any(
+            fnmatchcase(host, entry) for entry in self.groups[group].hosts)
 
     def is_quarantined(self, name, tpm):
         return name in self.quarantines or any(tpm in tpms for tpms in self.quarantines.values())
