@@ -12,9 +12,12 @@ interface Example {
 }
 
 const EXIT_CODES = { critical: 2, warning: 1, unknown: 3 };
+// One example takes about two seconds on a busy machine.
+const EXAMPLE_MS_MAX = 10_000;
 
 test("all views show the same findings for every code of the manual", async ({ page, site }) => {
   const examples = await site.ask<Example[]>("finding_examples");
+  test.setTimeout(test.info().timeout + examples.length * EXAMPLE_MS_MAX);
   let current: Overview | undefined;
   await page.route(/\/custos\/v1\/overview/, (route) => route.fulfill({ json: current }));
   await logIn(page, site, "hosts");
