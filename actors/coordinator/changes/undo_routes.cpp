@@ -129,6 +129,29 @@ auto steps_by_cluster(const chosen_change& chosen) {
   return out;
 }
 
+/// Returns writes that delete the quarantine of each removed host whose flag the undo clears. The
+/// nodes would delete it anyway, but then the journal would lack it, and undoing the undo could not
+/// bring it back: the flag of a removed host does not imply a quarantine.
+async<protocol::config_writes> ending_quarantines(const cluster_nodes& nodes,
+                                                  const std::vector<change_step>& steps,
+                                                  const stored_documents& current) {
+  protocol::config_writes out;
+  for (const auto& step : steps) {
+    if (step.kind != to_string(object_kind::host) || !step.before || !step.after ||
+        !json::is_true(*step.after, "quarantined") ||
+        current.contains({object_kind::quarantine, step.name}))
+      continue;
+    const auto& binding = current.at({object_kind::host, step.name});
+    if (!binding || !json::is_true(*binding, "removed"))
+      continue;
+    CUSTOS_CO_TRY(const auto stored, co_await nodes.read_document("quarantines", step.name));
+    if (stored)
+      out.push_back({object_kind::quarantine, step.name, "",
+                     protocol::digest_of_document(json::canonical(*stored))});
+  }
+  co_return out;
+}
+
 async<image_writes> reversing_writes(const cluster_nodes& nodes, const numbered_change& about,
                                      const std::vector<change_step>& steps) {
   if (!about.data_keys.empty()) {
@@ -155,6 +178,8 @@ async<image_writes> reversing_writes(const cluster_nodes& nodes, const numbered_
           cluster::decode_object<host_binding>(binding).removed)
         writes.push_back({object_kind::host, key.second, text, protocol::digest_of_document(text)});
     }
+  CUSTOS_CO_TRY(const auto endings, co_await ending_quarantines(nodes, steps, current));
+  writes.insert(writes.begin(), endings.begin(), endings.end());
   // A host's later approvals end with its admission, or they would hold again when it returns.
   for (const auto& step : steps)
     if (step.kind == to_string(object_kind::host) && !step.before &&

@@ -121,6 +121,16 @@ class Guard(JoinedSiteTest):
         self.custos("host", "forget", "web-1")
         self.assertIn("depends on it", self.script("undo", deletion, code=1).stderr)
 
+    def test_undo_warns_before_it_ends_the_later_quarantine_of_a_removed_host(self):
+        self.custos("host", "remove", "web-1")
+        self.custos("host", "quarantine", "web-1", "off")
+        self.script("undo", self.last_change(), "--yes")
+        shutting_out = self.last_change()
+        self.custos("host", "quarantine", "web-1", "--reason", "stolen")
+        self.custos("trust", "settings", "--strict-changes", "true")
+        self.assertRegex(self.script("undo", shutting_out, code=USAGE).stderr,
+                         "quarantined web-1 again.*stolen")
+
 
 if __name__ == "__main__":
     main()

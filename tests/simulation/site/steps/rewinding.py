@@ -38,6 +38,14 @@ def _add_withdrawals(config, labels):
                withdrawn=image.withdrawn | more)
 
 
+def _end_quarantines(config, before, after):
+    """A host has one quarantine. An undo that lifts that of its removal therefore also ends the one that it
+    has kept by joining, or has been given since."""
+    for name, host in after.hosts.items():
+        if host.is_removed and name in before.hosts and not before.hosts[name].is_removed:
+            config.quarantines.pop(name, None)
+
+
 @step(5, lambda w: each(map(str, range(1, min(len(w.changes), UNDO_DEPTH) + 1))), "any")
 def undo(w, back):
     number = sorted(w.changes)[-int(back)]
@@ -48,6 +56,7 @@ def undo(w, back):
         if right in PRIVILEGES and not has_right(w, w.actor, right):
             raise Violation("a user exceeds their rights", f"{w.actor} has undone a change of {right}")
         w.config.reverse(replace(before, left_with=after.left_with), after)
+        _end_quarantines(w.config, before, after)
         if set(before.members.values()) != set(after.members.values()):
             w.config.members = members  # Only a rename is undone in the inventory.
         elif new_names := set(after.members) - set(before.members):
