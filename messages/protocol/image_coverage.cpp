@@ -1,6 +1,7 @@
 #include "messages/protocol/image_coverage.hpp"
 
 #include "adapters/bootloader/coverage.hpp"
+#include "adapters/eventlog/event_types.hpp"
 #include "messages/protocol/attestation/boot_facts.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
 
@@ -46,7 +47,10 @@ image_coverage coverage_of_image(const base_image& image) {
                     (policy.pcr == attestation::programs_pcr && policy.form != pcr_form::ignored);
     if (policy.form != pcr_form::ignored && bootloader::shows_software(policy.pcr))
       for (const auto& e : policy.events)
-        events.push_back({policy.pcr, e.type, {}, e.hint});
+        // Of GRUB's many commands and files, it only matters that there is one.
+        if (e.type != eventlog::event_type::ipl || events.empty() ||
+            events.back().pcr != policy.pcr || events.back().type != e.type)
+          events.push_back({policy.pcr, e.type, {}, e.hint});
   }
   const auto covered = bootloader::coverage_of(events);
   const auto answer = [by_value, checks_loader](bool is_covered, std::uint32_t pcrs) {

@@ -13,7 +13,9 @@ namespace custos::gateway {
 namespace {
 
 std::vector<std::string_view> segments_of(std::string_view path) {
+  constexpr std::size_t usual_segments_max = 8;
   std::vector<std::string_view> result;
+  result.reserve(usual_segments_max);
   while (!path.empty()) {
     if (path.front() == '/')
       path.remove_prefix(1);
