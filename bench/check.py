@@ -18,6 +18,9 @@ ROUNDS = 3      # processes; their median counts
 ROUNDS_OF_SUSPECT = 9
 PIECES = 15     # of one path in a round
 PIECE_SECONDS = 0.005
+# A piece of this program starts with a new verifier, whose first turn costs as much as several others.
+# In a short piece, the result would depend on how many turns Google Benchmark happens to choose.
+LONGER_PIECE_SECONDS = {"appraisal_bench": 0.05}
 # Of the pieces' times. The shortest is not always possible again; the middle is that of a busy
 # machine.
 QUANTILE = 0.25
@@ -27,10 +30,11 @@ Guards = dict[str, str]  # maps the name of a path to the name of its yardstick
 
 def times_of(program: pathlib.Path, names: set[str]) -> dict[str, float]:
     """Processor time of each benchmark, by name."""
+    seconds = LONGER_PIECE_SECONDS.get(program.name, PIECE_SECONDS)
     done = subprocess.run(
         [program, f"--benchmark_filter=^({'|'.join(sorted(names))})$", "--benchmark_format=json",
          "--benchmark_enable_random_interleaving=true", f"--benchmark_repetitions={PIECES}",
-         f"--benchmark_min_time={PIECE_SECONDS}"], capture_output=True, text=True, check=False)
+         f"--benchmark_min_time={seconds}"], capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise SystemExit(f"{program.name}: {done.stderr[-2000:]}")
     pieces: dict[str, list[float]] = {}
