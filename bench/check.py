@@ -15,7 +15,7 @@ BASELINE = pathlib.Path(__file__).resolve().parent / "baseline.json"
 LOSS_MAX = 0.20
 SUSPECT = 0.12  # from here on a path is measured again
 ROUNDS = 3      # processes; their median counts
-ROUNDS_OF_SUSPECT = 9
+ROUNDS_OF_SUSPECT = 21
 PIECES = 15     # of one path in a round
 PIECE_SECONDS = 0.005
 # A piece of this program starts with a new verifier, whose first turn costs as much as several others.
