@@ -92,5 +92,6 @@ def set_token_life(w, seconds):
 def set_strict(w, value):
     if done := w.change(f"trust settings --strict-changes {value}", "PATCH",
                         f"{AUTHORITY}/attestation/settings", {"strict_changes": value == "true"}, must=True):
-        w.config.settings["strict"] = value == "true"
+        if w.config.settings.get("strict", False) != (value == "true"):
+            w.config.settings["strict"] = value == "true"
     return done
