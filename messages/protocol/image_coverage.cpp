@@ -47,7 +47,7 @@ image_coverage coverage_of_image(const base_image& image) {
                     (policy.pcr == attestation::programs_pcr && policy.form != pcr_form::ignored);
     if (policy.form != pcr_form::ignored && bootloader::shows_software(policy.pcr))
       for (const auto& e : policy.events)
-        // Of GRUB's many commands and files, it only matters that there is one.
+        // coverage_of() only checks whether a PCR has an EV_IPL event, so repeats are skipped.
         if (e.type != eventlog::event_type::ipl || events.empty() ||
             events.back().pcr != policy.pcr || events.back().type != e.type)
           events.push_back({policy.pcr, e.type, {}, e.hint});
