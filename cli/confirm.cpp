@@ -12,18 +12,6 @@ namespace custos::cli {
 
 namespace bj = boost::json;
 
-namespace {
-
-result<void> confirm(const session& s, const std::string& why) {
-  if (!can_prompt(s))
-    return field_error(errc::invalid_argument, "--yes",
-                       why + " Nothing has changed; to proceed, use --yes or set CUSTOS_YES=1");
-  return prompt(s, why,
-                field_error(errc::invalid_argument, "--yes", "not confirmed. Nothing has changed"));
-}
-
-} // namespace
-
 bool environment_says_yes() {
   const char* const value = std::getenv("CUSTOS_YES");
   return value != nullptr && std::string_view(value) == "1";
@@ -51,14 +39,6 @@ result<void> prompt(const session& s, const std::string& warning, const error& r
   return out;
 }
 
-bool asks_at_terminal(const session& s, bool yes) {
-  return !yes && !s.options().yes && can_prompt(s);
-}
-
-result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning) {
-  return asks_at_terminal(s, yes) ? confirm(s, warning) : result<void>();
-}
-
 bool lacks_privilege(session& s, std::string_view privilege) {
   const auto caller = s.ask("GET", std::string("/api/custos/v1/caller"));
   return caller &&
@@ -80,24 +60,24 @@ result<consequence> consequence_of(session& s, const std::string& method, const 
   return out;
 }
 
-result<bj::value> change_with_consent(session& s, bool yes, const std::string& method,
+result<bj::value> change_with_consent(session& s, const std::string& method,
                                       const result<std::string>& path, const bj::value& body) {
   if (!path)
     return path.failure();
-  if (!yes && !s.options().yes) {
+  if (!s.options().yes) {
     CUSTOS_TRY(const auto hit, consequence_of(s, method, *path, body));
     if (!hit.why.empty())
-      CUSTOS_CHECK(confirm(s, hit.why));
+      CUSTOS_CHECK(require_consent(s, hit.why));
   }
   return s.ask(method, path, body);
 }
 
-result<void> require_consent(const session& s, bool yes, const std::string& warning) {
-  if (yes || s.options().yes)
+result<void> require_consent(const session& s, const std::string& effect) {
+  if (s.options().yes)
     return {};
-  const auto refusal =
-      field_error(errc::invalid_argument, "--yes", "nothing was changed. " + warning);
-  return can_prompt(s) ? prompt(s, warning, refusal) : refusal;
+  const auto refusal = field_error(errc::invalid_argument, "--yes",
+                                   effect + " Nothing has changed. To proceed, add --yes");
+  return can_prompt(s) ? prompt(s, effect, refusal) : refusal;
 }
 
 } // namespace custos::cli

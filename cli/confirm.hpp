@@ -1,6 +1,5 @@
 #pragma once
-// Changes that may take keys from hosts: somebody is told whom they hit, and agrees, before they
-// are made.
+// The rule for consent: a terminal asks exactly where a script needs --yes.
 
 #include "cli/session.hpp"
 
@@ -13,17 +12,12 @@ bool can_prompt(const session& s);
 /// Prints `warning` and reads a line from standard input. Fails with `refusal` unless it is "yes".
 result<void> prompt(const session& s, const std::string& warning, const error& refusal);
 
-/// Returns whether CUSTOS_YES is 1, which lets scripts that predate a confirmation run unchanged.
+/// Returns whether CUSTOS_YES is 1, which is the same as --yes.
 bool environment_says_yes();
 
-/// Returns whether a question is asked: there is a terminal, and neither `yes` nor CUSTOS_YES is
-/// set.
-bool asks_at_terminal(const session& s, bool yes);
-/// Asks if asks_at_terminal() is true, and fails unless the person agrees. A script always passes.
-result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning);
-
-/// Does the same, but a script fails without `yes`. Only commands that always asked may use it.
-result<void> require_consent(const session& s, bool yes, const std::string& warning);
+/// Passes with --yes, or if a person at a terminal agrees to `effect`, which is whole sentences.
+/// Otherwise it fails with an error that names --yes. Call it before the command's first write.
+result<void> require_consent(const session& s, const std::string& effect);
 
 /// Returns whether the coordinator reports that the caller lacks this privilege. It only decides
 /// what to offer, so it returns false if that is unknown.
@@ -38,9 +32,9 @@ struct consequence {
 result<consequence> consequence_of(session& s, const std::string& method, const std::string& path,
                                    const boost::json::value& body = {});
 
-/// Makes the change, unless `yes` only if it hits nobody, or if a person at the terminal agrees.
+/// Makes the change, but first requires consent if it affects a host.
 /// errc::invalid_argument names --yes: nothing has changed.
-result<boost::json::value> change_with_consent(session& s, bool yes, const std::string& method,
+result<boost::json::value> change_with_consent(session& s, const std::string& method,
                                                const result<std::string>& path,
                                                const boost::json::value& body = {});
 

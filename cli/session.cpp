@@ -463,7 +463,7 @@ void add_global_options(runtime::program& app, global_options& o) {
   app.app().add_flag("--task", o.as_task,
                      "Run a change in the background and print the id of its task");
   app.app()
-      .add_flag("--yes", o.yes, "Confirm a change, even if hosts lose keys")
+      .add_flag("--yes", o.yes, "Confirm a change that needs consent; a terminal asks instead")
       ->configurable(false);
   app.add_completion([&o](const std::string& command, const std::string& argument) {
     // Whoever completes a word cannot be asked for a password.

@@ -117,7 +117,7 @@ struct attestation_settings {
   bool allow_unextended_banks = false;
   /// If false, nodes attest only hosts that the coordinator or an administrator bound to a TPM.
   bool open_enrolment = true;
-  /// If true, the coordinator refuses an unconfirmed change that costs a host a key.
+  /// This has no effect. Stored settings may have it, and it is part of their fingerprint.
   bool strict_changes = false;
 };
 

@@ -92,7 +92,6 @@ inline const std::vector<example> examples{
     {{"old-keys-shared"}, [](auto&, auto& c) { c.key_providers->at(0).owners.emplace()["new_keys"] = "host"; }},
     {{"enrolment-open"}, [](auto&, auto& c) { c.open_enrolment = true; }},
     {{"strangers-admitted"}, [](auto& s, auto& c) { c.open_enrolment = false; s.unlisted_hosts = 1; }},
-    {{"changes-not-strict"}, [](auto&, auto& c) { c.strict_changes = false; }},
     {{"rekey-unfinished"}, [](auto&, auto& c) { c.is_rekeying = true; }},
     {{"rekey-unknown"}, [](auto&, auto& c) { c.rekey_unknown = "timeout"; }},
     {{"certificate-expired"}, [](auto& s, auto&) { s.certificates->push_back({"node", "n1", {}, now, ""}); }},

@@ -14,6 +14,7 @@
 #include "cli/confirm.hpp"
 #include "cli/coordinator/key_list_commands.hpp"
 #include "cli/disaster/disaster_commands.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/rekey/rekey_command.hpp"
 #include "cli/setup/local_coordinator.hpp"
@@ -245,9 +246,8 @@ result<bj::value> enable_cluster(session& s) {
   return s.ask("PATCH", contract_authority(s), bj::object{{"state", "ENABLE"}});
 }
 
-result<bj::value> disable_cluster(session& s, const bool& yes) {
-  return change_with_consent(s, yes, "PATCH", contract_authority(s),
-                             bj::object{{"state", "DISABLE"}});
+result<bj::value> disable_cluster(session& s) {
+  return change_with_consent(s, "PATCH", contract_authority(s), bj::object{{"state", "DISABLE"}});
 }
 
 result<void> remediate_cluster(session& s) {
@@ -261,11 +261,11 @@ result<void> remediate_cluster(session& s) {
 void add_state_commands(command_set& commands, CLI::App* group) {
   commands.command(group, "enable", "Let the cluster attest hosts and release keys",
                    enable_cluster);
-  const auto [disable, yes] = commands.command(
+  auto* const disable = commands.command(
       group, "disable",
       "Stop the cluster from attesting hosts and releasing keys; administration still works",
       disable_cluster);
-  disable->add_flag("--yes", yes, "Disable it without confirmation, even if it serves hosts");
+  add_yes_flag(disable);
   commands.command(group, "remediate",
                    "Bring every node to the newest configuration and show the differences",
                    remediate_cluster);

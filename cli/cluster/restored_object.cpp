@@ -147,14 +147,11 @@ result<std::string> guarded_restore_path(session& s, const std::string& node) {
 }
 
 /// Warns of a write that cannot pass the guard. A strict site requires a confirmation.
-result<void> accept_unguarded_write(session& s, const std::string& node, const error& why) {
+result<void> accept_unguarded_write(session& s, const error& why) {
   const auto warning =
       "This goes directly to the node, so its effect on hosts is unknown and it has no undo: " +
       why.message + ".";
-  CUSTOS_TRY(const auto settings, protocol::decoded<protocol::stored_document>(
-                                      s.ask_node(node, "GET", "/config/v1/settings/settings")));
-  if (cluster::decode_object<attestation_settings>(settings.object).strict_changes)
-    CUSTOS_CHECK(require_consent(s, false, warning));
+  CUSTOS_CHECK(require_consent(s, warning));
   s.warn(warning);
   return {};
 }
@@ -220,7 +217,7 @@ result<bj::value> restore_once(session& s, const std::string& node, const object
   if (const auto code = written.failure().code;
       route && code != errc::not_found && code != errc::unsupported && code != errc::forbidden)
     return written.failure();
-  CUSTOS_CHECK(accept_unguarded_write(s, node, written.failure()));
+  CUSTOS_CHECK(accept_unguarded_write(s, written.failure()));
   return s.ask_node(node, "PUT", path, restored, {condition});
 }
 

@@ -5,6 +5,7 @@
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "messages/protocol/key_list.hpp"
 
@@ -48,7 +49,7 @@ void warn_of_keys_without_server(const session& s, const bj::array& people,
              json::text_of(row, "key") + "`");
 }
 
-result<bj::value> close_key_list(session& s, const bool& yes) {
+result<bj::value> close_key_list(session& s) {
   CUSTOS_TRY(const auto policy, s.ask("GET", with_cluster(s, key_policy_path)));
   if (json::is_true(json::object_in(policy), "closed")) {
     s.say("The list of accepted keys is closed already.");
@@ -66,7 +67,7 @@ result<bj::value> close_key_list(session& s, const bool& yes) {
            " has been used since the upgrade, so they need a new login from `custos admin token`");
   warn_of_keys_without_server(s, people, "stays an administrator");
   if (!rows_of_accepted_keys(people).empty())
-    CUSTOS_CHECK(confirm_at_terminal(s, yes, closing_question(people)));
+    CUSTOS_CHECK(require_consent(s, closing_question(people)));
   CUSTOS_TRY(auto closed, change_key_policy(s, {.closed = true}));
   s.say("The list is closed. Only the keys in `custos admin list --keys` get in.");
   return is_for_people(s) ? bj::value() : closed;
@@ -80,7 +81,7 @@ struct key_policy_arguments {
 };
 
 /// Asks before keys lapse at once, and before lapsed keys work again. With 0 days, none lapses.
-result<void> confirm_lapses(session& s, std::int64_t days, bool yes) {
+result<void> confirm_lapses(session& s, std::int64_t days) {
   CUSTOS_TRY(const auto all, s.ask("GET", with_cluster(s, administrators_path)));
   const auto oldest =
       days == 0 ? std::string() : timestamp(runtime::system_clock_source()() - days * 24 * 3600);
@@ -101,12 +102,12 @@ result<void> confirm_lapses(session& s, std::int64_t days, bool yes) {
   if (!returning.empty()) {
     s.warn("these keys have lapsed, and work again now: " + text::joined(returning) +
            ". End one with `custos admin remove NAME --key-id KEY`");
-    CUSTOS_CHECK(confirm_at_terminal(s, yes, "Anyone who has one of them then gets in."));
+    CUSTOS_CHECK(require_consent(s, "Anyone who has one of them then gets in."));
   }
   if (lapsing.empty())
     return {};
   s.warn("these keys lapse now: " + text::joined(lapsing));
-  return confirm_at_terminal(s, yes, "Their owners then need a new login.");
+  return require_consent(s, "Their owners then need a new login.");
 }
 
 result<bj::value> show_or_set_key_policy(session& s, const key_policy_arguments& a) {
@@ -119,7 +120,7 @@ result<bj::value> show_or_set_key_policy(session& s, const key_policy_arguments&
   if (protocol::encode(change).empty())
     return s.ask("GET", with_cluster(s, key_policy_path));
   if (a.lapse_days)
-    CUSTOS_CHECK(confirm_lapses(s, *a.lapse_days, a.yes));
+    CUSTOS_CHECK(confirm_lapses(s, *a.lapse_days));
   if (change.requires_code.value_or(false)) {
     CUSTOS_TRY(const auto all, s.ask("GET", with_cluster(s, administrators_path)));
     warn_of_keys_without_server(s, all.is_array() ? all.get_array() : bj::array(), "needs no code");
@@ -173,10 +174,10 @@ bj::array rows_of_accepted_keys(const bj::array& people) {
 }
 
 void add_key_list_commands(command_set& commands, CLI::App* group) {
-  const auto [close, yes] =
+  auto* const close =
       commands.command(group, "close-list",
                        "Refuse every key that is not on the list of accepted keys", close_key_list);
-  close->add_flag("--yes", yes, "Do not ask for confirmation");
+  add_yes_flag(close);
 
   const auto [policy, a] =
       commands.command(group, "policy", "Show or change the rules of the list of accepted keys",

@@ -74,28 +74,17 @@ void show_steps(const cli::session& s, bj::array rows) {
   s.show(rows);
 }
 
-/// Keys that a deleted provider has wrapped may never open again: a person says yes, or --yes did.
-/// Hosts that lose their keys in another way cause a question only at a terminal.
-result<void> confirm(const cli::session& s, const plan& all, const apply_arguments& a,
-                     const planned_impact& impact) {
+/// Requires consent if the plan deletes a provider or shuts a host out.
+result<void> confirm(const cli::session& s, const plan& all, const planned_impact& impact) {
   std::string names;
   for (const auto& one : all.steps)
     if (may_lose_keys(one))
       names.append(names.empty() ? "" : ", ").append(one.key.name);
-  if (names.empty() && impact.needs_consent)
-    return cli::require_consent(s, a.yes,
-                                "These steps may shut hosts out, and this site is strict.");
-  if (names.empty() || a.yes)
-    return cli::confirm_at_terminal(s, a.yes || !impact.harms_hosts || a.file == "-",
-                                    "These steps shut hosts out.");
-  const auto refusal = field_error(errc::invalid_argument, "--yes",
-                                   "expected with --prune: it deletes key providers (" + names +
-                                       "), and what hosts keep under their keys may be lost");
-  if (::isatty(STDIN_FILENO) == 0 || a.file == "-")
-    return refusal;
-  return cli::prompt(
-      s, "This deletes key providers: " + names + ". What hosts keep under their keys may be lost.",
-      refusal);
+  if (!names.empty())
+    return cli::require_consent(s, "This deletes key providers: " + names +
+                                       ". What hosts keep under their keys may be lost.");
+  return impact.harms_hosts ? cli::require_consent(s, "These steps shut hosts out.")
+                            : result<void>();
 }
 
 void warn_of_kept(const cli::session& s, const std::string& sentence) {
@@ -216,7 +205,7 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
   if (all.steps.empty())
     s.say(all.kept.empty() ? "the coordinator has what the file wants" : "nothing else differs");
   else
-    CUSTOS_CHECK(confirm(s, all, a, impact));
+    CUSTOS_CHECK(confirm(s, all, impact));
   if (!all.steps.empty())
     CUSTOS_CHECK(take(s, all, a, wanted, present));
   for (const auto& note : all.notes)

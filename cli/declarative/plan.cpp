@@ -157,8 +157,7 @@ result<bj::object> wanted_settings(const bj::object& file, const bj::object* pre
   bj::object merged = prune || present == nullptr ? bj::object() : *present;
   // Pruning must neither open the cluster to strangers nor put a disabled one back in service.
   for (const auto name : {member_name(&attestation_settings::open_enrolment),
-                          member_name(&attestation_settings::services_enabled),
-                          member_name(&attestation_settings::strict_changes)})
+                          member_name(&attestation_settings::services_enabled)})
     if (const auto* const value = present == nullptr ? nullptr : present->if_contains(name))
       merged[name] = *value;
   for (const auto& [name, value] : file)

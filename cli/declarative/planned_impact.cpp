@@ -46,7 +46,7 @@ planned_impact announce_plan(cli::session& s, const plan& all, const configurati
     else if (!kind_name(one.key.kind).empty() && (is_dry_run || !one.only_if_harmless) &&
              current.objects.contains({part::cluster, "", one.key.cluster}))
       clusters[one.key.cluster].add(one);
-  const bool may_stop = is_dry_run || cli::asks_at_terminal(s, false);
+  const bool may_stop = is_dry_run || !s.options().yes;
   planned_impact out;
   for (const auto& [name, changes] : clusters) {
     if (changes.size() > cluster::preview_changes_max) {
@@ -58,9 +58,7 @@ planned_impact announce_plan(cli::session& s, const plan& all, const configurati
     const auto impact =
         cli::impact_of(s, "/api/custos/v1/trust-authority-clusters/" + cli::segment(name), request);
     out.harms_hosts |= impact.harms_hosts();
-    out.needs_consent |= impact.is_strict && impact.harms_hosts() && !s.options().yes;
-    cli::announce(s, protocol::describe_impact(impact, request,
-                                               may_stop || out.needs_consent ? "would" : "will"));
+    cli::announce(s, protocol::describe_impact(impact, request, may_stop ? "would" : "will"));
   }
   if (removed.count > 0)
     s.warn(protocol::counted_hosts(removed) + (may_stop ? " would" : " will") +

@@ -10,7 +10,6 @@
 namespace custos::declarative {
 
 struct planned_impact {
-  bool needs_consent = false; ///< The site is strict, and hosts may lose keys.
   bool harms_hosts = false;
 };
 

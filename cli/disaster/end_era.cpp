@@ -40,9 +40,8 @@ std::vector<std::string> stop_known_rivals(session& s, const std::string& own_no
 
 result<boost::json::value> end_era(session& s, const end_era_arguments& a) {
   CUSTOS_TRY(const auto url, chosen_node(s, a.node));
-  CUSTOS_CHECK(confirm_at_terminal(s, false,
-                                   "The servers of cluster " + a.id + " then stop for good, and " +
-                                       url + " goes on without their changes."));
+  CUSTOS_CHECK(require_consent(s, "The servers of cluster " + a.id + " then stop for good, and " +
+                                      url + " goes on without their changes."));
   CUSTOS_TRY(auto answer, s.ask_node(url, "DELETE", "/cluster/v1/eras/" + segment(a.id)));
   const auto stopped = stop_known_rivals(s, url);
   if (stopped.empty())

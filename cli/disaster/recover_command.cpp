@@ -111,7 +111,7 @@ result<void> lead_coordinators_out_of_etcd(const session& s) {
 }
 
 /// Other servers still run, so the only thing to recover from is etcd.
-result<void> recover_from_etcd(session& s, session& local, const cluster_report& status, bool yes) {
+result<void> recover_from_etcd(session& s, session& local, const cluster_report& status) {
   const auto others = of_nodes_with_link(status, &reported_node::node, {"up"});
   const auto all = status.members.size();
   if (2 * (others.size() + 1) <= all)
@@ -127,9 +127,8 @@ result<void> recover_from_etcd(session& s, session& local, const cluster_report&
            " not answer. With a log in etcd, one server can take changes alone, and those that the "
            "running servers lack are lost. Start all servers first if you can. Otherwise repeat "
            "the recent changes, especially quarantines and removals");
-  CUSTOS_CHECK(require_consent(s, yes,
-                               "The servers have a majority, so this only moves their logs "
-                               "out of etcd, if they are there."));
+  CUSTOS_CHECK(require_consent(s, "The servers have a majority, so this only moves their logs "
+                                  "out of etcd, if they are there."));
   CUSTOS_CHECK(lead_nodes_out_of_etcd(local));
   if (has_coordinator_group())
     CUSTOS_CHECK(lead_coordinators_out_of_etcd(s));
@@ -200,10 +199,9 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
                           ". If they are lost, add --take-over, which ends their era and loses "
                           "their changes");
   if (!has_ended && !of_nodes_with_link(status, &reported_node::node, {"up"}).empty())
-    return recover_from_etcd(s, local, status, a.yes);
-  CUSTOS_CHECK(require_consent(s, a.yes,
-                               "This server then goes on alone, and the others stop for good "
-                               "when they learn of it."));
+    return recover_from_etcd(s, local, status);
+  CUSTOS_CHECK(require_consent(s, "This server then goes on alone, and the others stop for good "
+                                  "when they learn of it."));
   s.say("Restarting this server without the others...");
   if (has_ended || status.members.size() > 1 || status.log == "etcd")
     CUSTOS_CHECK(let_node_go_on_alone(a.passphrase_file));

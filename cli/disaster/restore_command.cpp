@@ -58,19 +58,22 @@ result<bool> agree_on_restore(session& s, const site_restore_arguments& a, const
   if (a.is_trial)
     return false;
   if (answering.empty()) {
-    CUSTOS_CHECK(confirm_at_terminal(
-        s, a.takes_over,
-        question + ". Its earlier servers stop for good if they ever return. For a "
-                   "test, use --trial instead."));
+    CUSTOS_CHECK(a.takes_over
+                     ? result<void>()
+                     : require_consent(
+                           s, question +
+                                  ". Its earlier servers stop for good if they ever return. For a "
+                                  "test, use --trial instead."));
     return true;
   }
   const auto running = "The site still answers at " + text::joined(answering) + ". ";
-  if (a.takes_over || asks_at_terminal(s, false)) {
-    CUSTOS_CHECK(confirm_at_terminal(
-        s, a.takes_over,
-        running + question +
-            ", stops those servers for good, and loses their later "
-            "changes. To keep one, run `custos recover` on it. For a test, use --trial."));
+  if (a.takes_over || !s.options().yes) {
+    CUSTOS_CHECK(a.takes_over ? result<void>()
+                              : require_consent(
+                                    s, running + question +
+                                           ", stops those servers for good, and loses their later "
+                                           "changes. To keep one, run `custos recover` on it. For "
+                                           "a test, use --trial."));
     return true;
   }
   warn(running +

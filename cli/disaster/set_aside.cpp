@@ -9,6 +9,7 @@
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/disaster/earlier_eras.hpp"
 #include "cli/disaster/restore_plan.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/context.hpp"
 #include "cli/setup/local_coordinator.hpp"
@@ -93,12 +94,12 @@ result<std::string> set_aside(const std::filesystem::path& path, const std::stri
   return target;
 }
 
-result<boost::json::value> set_server_aside(session& s, const bool& yes) {
+result<boost::json::value> set_server_aside(session& s) {
   CUSTOS_CHECK(check_installed("node"));
   const auto paths = state_of_server();
   boost::json::object moved;
   if (!paths.empty()) {
-    CUSTOS_CHECK(require_consent(s, yes,
+    CUSTOS_CHECK(require_consent(s,
                                  "This stops the node and the coordinator on this machine, and "
                                  "renames their data. If it is the site's only server, hosts get "
                                  "no keys until you restore."));
@@ -125,11 +126,11 @@ result<boost::json::value> set_server_aside(session& s, const bool& yes) {
 } // namespace
 
 void add_set_aside_command(command_set& commands, CLI::App* group) {
-  const auto [c, yes] = commands.command(
+  auto* const c = commands.command(
       group, "set-aside",
       "Stop this server and rename its data, so that it can be restored or can join again",
       set_server_aside);
-  c->add_flag("--yes", yes, "Do not ask for confirmation");
+  add_yes_flag(c);
 }
 
 } // namespace custos::cli

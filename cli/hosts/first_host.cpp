@@ -236,7 +236,7 @@ result<void> approve_as_image(session& s, const first_host_request& asked) {
         errc::invalid_argument,
         "an image cannot be named \"" + asked.image +
             "\". Choose a name of A-Z a-z 0-9 . _ - that begins with a letter or digit");
-  if (!asked.dry_run && asks_at_terminal(s, asked.yes) &&
+  if (!asked.dry_run && !s.options().yes &&
       lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
     return make_error(errc::forbidden, "your role may not make images. Ask an administrator");
   CUSTOS_TRY(auto status, attest_again(s, asked.host));

@@ -84,7 +84,7 @@ result<std::vector<host_state>> waiting_hosts(session& s, bool includes_rejected
 
 /// A script trusts no TPM unless it asks for that, because earlier releases did not.
 bool includes_tpms(const session& s, const approve_arguments& a) {
-  return !s.uses_nodes() && (a.trust_tpm || a.dry_run || asks_at_terminal(s, a.yes));
+  return !s.uses_nodes() && (a.trust_tpm || a.dry_run || !s.options().yes);
 }
 
 /// Removes the hosts that are refused only for their TPM, and names the way to include them.
@@ -151,7 +151,7 @@ result<bool> confirm_plan(const session& s, const approve_arguments& a, const ap
       has_tpms || a.all || plan.size() > a.hosts.size() ||
       std::ranges::any_of(plan, &approval_step::is_next_boot) ||
       (!s.options().yes && std::ranges::any_of(plan, &approval_step::is_rejected));
-  if (a.yes || (!needs_yes && !asks_at_terminal(s, a.yes)))
+  if (a.yes || (!needs_yes && s.options().yes))
     return false;
   const auto named = std::span(plan).first(std::min(plan.size(), named_hosts_max));
   auto names = text::joined(named, ", ", &approval_step::host);
@@ -208,7 +208,7 @@ std::string why_not_waiting(session& s, const std::string& name) {
 /// Returns the steps for the named hosts, followed by those that --all or --like adds.
 result<approval_plan> plan_of(session& s, const approve_arguments& a) {
   approval_plan out;
-  if (!a.all && !a.like && !a.trust_tpm && !a.dry_run && !asks_at_terminal(s, a.yes)) {
+  if (!a.all && !a.like && !a.trust_tpm && !a.dry_run && s.options().yes) {
     for (const auto& name : a.hosts)
       out.push_back(plan_unseen_approval(s, name, a.yes || s.options().yes));
     return out;
@@ -334,7 +334,7 @@ result<void> drop_forbidden_moves(const session& s, const approve_arguments& a,
                         text::shell_operand(step.host) + "`";
     if (std::ranges::count(a.hosts, step.host) == 0)
       s.warn(step.host + " is left out, because " + advice);
-    else if (asks_at_terminal(s, a.yes)) // A script gets the coordinator's refusal and exit code.
+    else if (!s.options().yes) // A script gets the coordinator's refusal and exit code.
       return make_error(errc::forbidden, "your role may not approve this boot of " + step.host +
                                              ", because " + advice);
   }
@@ -352,12 +352,11 @@ result<void> approve_planned(session& s, const approve_arguments& a) {
   CUSTOS_CHECK(drop_forbidden_moves(s, a, plan));
   // Firmware that is approved for the image would let the rejected hosts in as well.
   const bool shares_firmware = a.like && !has_rejected;
-  if (shares_firmware && !a.dry_run && asks_at_terminal(s, a.yes))
+  if (shares_firmware && !a.dry_run && !s.options().yes)
     if (const auto left = firmware_left_to_share(s, plan.front())) {
       CUSTOS_CHECK(
-          confirm_at_terminal(s, false,
-                              text::printable("The boot of " + a.hosts.front() +
-                                              " is approved already. " + describe_offer(*left))));
+          require_consent(s, text::printable("The boot of " + a.hosts.front() +
+                                             " is approved already. " + describe_offer(*left))));
       CUSTOS_CHECK(approve_firmware(s, *left));
       return {};
     }
@@ -394,7 +393,7 @@ std::string image_to_make(session& s, const approve_arguments& a) {
 
 /// All that is accepted of the host alone: what it announced while it ran an approved boot rests on
 /// that approval.
-result<void> withdraw_boots(session& s, const std::string& host, bool yes) {
+result<void> withdraw_boots(session& s, const std::string& host) {
   CUSTOS_CHECK(s.without_task());
   const auto path = below(judged_hosts(s), "/" + segment(host));
   CUSTOS_TRY(auto record, s.ask("GET", path));
@@ -406,10 +405,9 @@ result<void> withdraw_boots(session& s, const std::string& host, bool yes) {
     return make_error(errc::not_found, host + " has no individually approved boot");
   // Each boot takes a call, so the coordinator might ask only after some have been withdrawn.
   if (boots.size() > 1)
-    CUSTOS_CHECK(confirm_at_terminal(s, yes,
-                                     "This withdraws " + std::to_string(boots.size()) +
-                                         " boots of " + host +
-                                         ". While it runs one of them, it gets no keys."));
+    CUSTOS_CHECK(require_consent(s, "This withdraws " + std::to_string(boots.size()) +
+                                        " boots of " + host +
+                                        ". While it runs one of them, it gets no keys."));
   bj::array withdrawn;
   for (auto& shown : boots) {
     const auto boot = protocol::decode<accepted_boot>(shown);
@@ -464,7 +462,7 @@ result<void> approve_hosts(session& s, const approve_arguments& given) {
   if (a.hosts.empty() && !a.all)
     return list_waiting(s);
   if (a.withdraw)
-    return withdraw_boots(s, a.hosts.front(), a.yes);
+    return withdraw_boots(s, a.hosts.front());
   if (!s.options().as_task || a.hosts.size() != 1 || a.like || a.dry_run)
     return approve_planned(s, a);
   CUSTOS_TRY(const auto task,

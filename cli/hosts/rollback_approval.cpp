@@ -53,10 +53,10 @@ result<std::optional<bj::object>> approve_if_rolled_back(session& s, const std::
       std::cout << rollback_question(host, is_clone) << "\n";
     return std::optional(bj::object{{"host", host}, {"rollback", true}, {"clone", is_clone}});
   }
-  if (is_clone && !consent.for_clone && !asks_at_terminal(s, consent.yes))
+  if (is_clone && !consent.for_clone && (s.options().yes || !can_prompt(s)))
     return make_error(errc::forbidden, rollback_question(host, true) +
                                            " Then repeat this at a terminal, or add --trust-tpm");
-  CUSTOS_CHECK(require_consent(s, consent.yes, rollback_question(host, is_clone)));
+  CUSTOS_CHECK(require_consent(s, rollback_question(host, is_clone)));
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(const auto answer,
              s.ask("POST", below(judged_hosts(s), "/" + segment(host) + "/approve-rollback"),

@@ -133,7 +133,7 @@ result<void> approve_from_host(session& s, const firmware_arguments& a) {
     return field_error(errc::invalid_argument, "--from",
                        a.host + " belongs to the image " + offer.image + ", not to " + a.image +
                            ". Name that image, or another host");
-  CUSTOS_CHECK(confirm_at_terminal(s, false, text::printable(describe_offer(offer))));
+  CUSTOS_CHECK(require_consent(s, text::printable(describe_offer(offer))));
   CUSTOS_CHECK(approve_firmware(s, offer));
   s.say("Refused hosts try again by themselves. To skip the wait, run `custos host attest --all`.");
   return {};

@@ -82,9 +82,8 @@ result<bj::array> confirmed_signers(session& s, const std::string& image,
     s.say("The boot of " + image + " is signed under " + signer.subject() + ".");
     out.emplace_back(signer.pem());
   }
-  CUSTOS_CHECK(confirm_at_terminal(s, false,
-                                   "Its hosts may then boot every kernel and boot loader with such "
-                                   "a signature, with any initrd."));
+  CUSTOS_CHECK(require_consent(s, "Its hosts may then boot every kernel and boot loader with such "
+                                  "a signature, with any initrd."));
   return out;
 }
 

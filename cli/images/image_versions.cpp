@@ -147,7 +147,7 @@ result<std::vector<image_version>> versions_meant(session& s, const std::string&
 result<bj::value> delete_image(session& s, const delete_arguments& a) {
   CUSTOS_TRY(const auto meant, versions_meant(s, a.name, a.version));
   CUSTOS_TRY(const auto object, single_object(meant, a.name, "delete"));
-  return change_with_consent(s, a.yes, "DELETE", below(base_images_path(s), "/" + segment(object)));
+  return change_with_consent(s, "DELETE", below(base_images_path(s), "/" + segment(object)));
 }
 
 } // namespace

@@ -68,8 +68,7 @@ void conclude_change(session& s) {
 }
 
 void add_yes_flag(CLI::App* command) {
-  command->add_flag("--yes")->description(
-      "Do not ask at a terminal, even if hosts lose their keys");
+  command->add_flag("--yes")->description("Confirm the change; a terminal asks instead");
 }
 
 } // namespace custos::cli

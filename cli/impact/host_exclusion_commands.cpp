@@ -48,8 +48,7 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
   if (!is_on && !a.reason.empty()) { // As in `--reason carried off`.
     s.warn("the word off ends the quarantine. If it is a part of the reason, put the reason in "
            "quotes");
-    CUSTOS_CHECK(
-        confirm_at_terminal(s, false, "This lets " + text::printable(a.host) + " have its keys."));
+    CUSTOS_CHECK(require_consent(s, "This lets " + text::printable(a.host) + " have its keys."));
   }
   bj::object body{{"quarantined", is_on}};
   if (!a.reason.empty())
@@ -82,13 +81,12 @@ std::string removal_sentences(const std::string& host, const bj::object& answer)
 
 result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
   CUSTOS_TRY(const auto path, below(trusted_hosts(s), "/" + segment(a.host)));
-  if (asks_at_terminal(s, false) && !lacks_privilege(s, "TrustedAdmin.ManageTrustedHosts"))
+  if (!s.options().yes && !lacks_privilege(s, "TrustedAdmin.ManageTrustedHosts"))
     CUSTOS_CHECK(
-        confirm_at_terminal(s, false,
-                            "This removes " + a.host +
-                                " and puts it in quarantine, so it gets no more keys. That cannot "
-                                "be undone: the host would have to join again." +
-                                held_keys(s, a.host)));
+        require_consent(s, "This removes " + a.host +
+                               " and puts it in quarantine, so it gets no more keys. That cannot "
+                               "be undone: the host would have to join again." +
+                               held_keys(s, a.host)));
   CUSTOS_TRY(auto answer, s.ask("DELETE", path));
   for (const auto& warning : json::texts_of(json::object_in(answer), "warnings"))
     if (s.remarks().is_new(warning))

@@ -41,7 +41,7 @@ result<http::response> session::send_change(const http::call& call) {
   auto sent = call;
   if (is_harmless_only_)
     sent.headers.push_back({protocol::confirm_header, "no"});
-  else if (is_confirmed || asks)
+  else
     sent.headers.push_back({protocol::confirm_header, is_confirmed ? "yes" : "ask"});
   if (!remarks_.change.empty())
     sent.headers.push_back({protocol::change_header, remarks_.change});
@@ -67,7 +67,7 @@ result<http::response> session::send_change(const http::call& call) {
   for (std::string line; std::getline(effect, line);)
     if (remarks_.is_new(line))
       say(text::printable(line));
-  CUSTOS_CHECK(confirm_at_terminal(*this, false, "Make this change?"));
+  CUSTOS_CHECK(require_consent(*this, "Make this change?"));
   return send_change(call);
 }
 

@@ -68,12 +68,11 @@ result<bj::value> undo_numbered_change(session& s, const undo_arguments& a) {
   const auto number = std::to_string(a.number);
   const auto path = numbered_changes_path + "/" + number + "/undo";
   // A wrong number is easily typed, and only its description shows that.
-  if (!a.dry_run && asks_at_terminal(s, false)) {
+  if (!a.dry_run && !s.options().yes) {
     CUSTOS_TRY(const auto preview, s.ask("GET", path));
-    CUSTOS_CHECK(confirm_at_terminal(
-        s, false,
-        describe_undo(s, "This would reverse change " + number, json::object_in(preview)) +
-            "\nMake this change?"));
+    CUSTOS_CHECK(require_consent(
+        s, describe_undo(s, "This would reverse change " + number, json::object_in(preview)) +
+               "\nMake this change?"));
   }
   CUSTOS_TRY(auto answer, s.ask(a.dry_run ? "GET" : "POST", path));
   if (s.options().output == "json" || !answer.is_object())

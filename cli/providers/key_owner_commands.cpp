@@ -60,8 +60,8 @@ result<void> announce_move(session& s, const give_keys_arguments& a) {
     s.say("This moves " + std::to_string(*count) +
           (*count == 1 ? " registered key from " : " registered keys from ") + a.from + " to " +
           a.to + "; see `custos key list --host " + text::shell_word(a.from) + "`.");
-  return confirm_at_terminal(
-      s, a.yes, a.from + " loses all of its own keys, including that of its root disk.");
+  return require_consent(s,
+                         a.from + " loses all of its own keys, including that of its root disk.");
 }
 
 std::string handover_summary(const give_keys_arguments& a, bool changed) {

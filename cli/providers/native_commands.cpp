@@ -89,12 +89,12 @@ result<void> rotate_primary_key(session& s, const std::string& name) {
 result<bj::value> retire_primary_key(session& s, const key_arguments& a) {
   const auto loss = text::printable(a.force ? keys_lost_with(s, a.name, a.key) : "");
   if (!loss.empty())
-    CUSTOS_CHECK(confirm_at_terminal(s, a.yes, loss));
+    CUSTOS_CHECK(require_consent(s, loss));
   auto answer =
       s.ask("DELETE", below(own_providers(s),
                             "/" + segment(a.name) + "/primary-keys/" + segment(a.key) +
                                 (a.force ? "?force=true" : "?days=" + std::to_string(a.days))));
-  if (answer && !loss.empty() && !asks_at_terminal(s, a.yes))
+  if (answer && !loss.empty() && s.options().yes)
     warn(loss);
   return answer;
 }

@@ -261,8 +261,7 @@ struct delete_provider_arguments {
 };
 
 result<bj::value> delete_provider(session& s, const delete_provider_arguments& a) {
-  return change_with_consent(s, a.yes, "DELETE",
-                             below(contract_providers(s), "/" + segment(a.name)));
+  return change_with_consent(s, "DELETE", below(contract_providers(s), "/" + segment(a.name)));
 }
 
 /// Options of the key servers, for create and set.

@@ -68,7 +68,7 @@ result<void> finish_rekey(session& s, const rekey_arguments& a) {
   }
   if (!progress.finished) {
     CUSTOS_CHECK(require_consent(
-        s, a.yes,
+        s,
         "This deletes the old primary keys. Older copies of ciphertexts and headers, as in backups "
         "of hosts, then open only with an earlier backup of the site."));
     CUSTOS_TRY(const auto state, read_nodes_rekey(s));
@@ -89,13 +89,12 @@ result<void> finish_rekey(session& s, const rekey_arguments& a) {
 }
 
 /// Switches the servers to new keys, and installs the new login.
-result<void> begin_rekey(session& s, bool yes) {
+result<void> begin_rekey(session& s) {
   CUSTOS_CHECK(check_servers_for_rekey(s));
-  CUSTOS_CHECK(
-      require_consent(s, yes,
-                      "This replaces the site's keys. All other logins and all tokens stop "
-                      "working, and hosts with a bound root disk need a new initramfs. Passwords "
-                      "and second factors keep working until you replace them."));
+  CUSTOS_CHECK(require_consent(
+      s, "This replaces the site's keys. All other logins and all tokens stop "
+         "working, and hosts with a bound root disk need a new initramfs. Passwords "
+         "and second factors keep working until you replace them."));
   CUSTOS_CHECK(replace_exposed_secret(s));
   const auto switched = switch_keys(s);
   // The answer can be lost although the rekey was committed.
@@ -163,7 +162,7 @@ result<void> run_rekey(const session& s, const rekey_arguments& a) {
          "stolen after it began, run the command once more.");
   } else {
     session before(s.options());
-    CUSTOS_CHECK(begin_rekey(before, a.yes));
+    CUSTOS_CHECK(begin_rekey(before));
   }
   CUSTOS_CHECK(await_rekeyed_servers(s));
   session after(s.options());

@@ -61,10 +61,9 @@ result<bj::value> remove_server(session& s, const std::string& name) {
   if (std::ranges::any_of(nodes.members,
                           [&name](const auto& one) { return one.node == name && one.is_up(); }))
     CUSTOS_CHECK(
-        confirm_at_terminal(s, false,
-                            "The server " + name +
-                                " is running. Its removal cannot be undone, and it can join again "
-                                "only after `custos server set-aside`."));
+        require_consent(s, "The server " + name +
+                               " is running. Its removal cannot be undone, and it can join again "
+                               "only after `custos server set-aside`."));
   // The server may have the keys of that rekey already.
   CUSTOS_CHECK(forget_interrupted_rekey(s.options().context));
   if (has_node)

@@ -237,9 +237,6 @@ void print_invitations(const session& s, const std::string& name, const bj::obje
   if (site.contains("login_token"))
     std::cout << "That login has the name operator, and the role administrator.\n";
   line("On the first host", "custos-host join", "host_token", runtime::token_use::host);
-  if (site.contains("host_token")) // A restored site keeps its settings.
-    std::cout << "\nWe recommend `custos trust settings --strict-changes true`.\nScripts then need "
-                 "--yes for a change that costs a host a key.\n";
 }
 
 void add_init_command(command_set& commands) {

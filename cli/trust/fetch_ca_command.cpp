@@ -25,7 +25,7 @@ using certificate_chain = std::vector<crypto::certificate>;
 result<crypto::certificate> download_ca(const session& s, const std::string& address) {
   if (!address.starts_with("http://") && !address.starts_with("https://"))
     return make_error(errc::invalid_argument, "expected an http or https address, not " + address);
-  CUSTOS_CHECK(require_consent(s, false, "This downloads " + address + " to your machine."));
+  CUSTOS_CHECK(require_consent(s, "This downloads " + address + " to your machine."));
   s.say("Downloading " + address);
   const int memory = ::memfd_create("certificate", 0);
   const auto file = "/dev/fd/" + std::to_string(memory);

@@ -64,7 +64,7 @@ result<bj::value> show_trusted(session& s, const tpm_trust_arguments& a) {
 }
 
 result<bj::value> remove_trusted(session& s, const tpm_trust_arguments& a) {
-  return change_with_consent(s, a.yes, "DELETE", path_of_trusted(s, a));
+  return change_with_consent(s, "DELETE", path_of_trusted(s, a));
 }
 
 } // namespace

@@ -22,7 +22,6 @@ struct restriction {
 constexpr auto restrictions =
     std::to_array<restriction>({{object_kind::settings, "open_enrolment", "true"},
                                 {object_kind::settings, "services_enabled", "true"},
-                                {object_kind::settings, "strict_changes", "false"},
                                 {object_kind::settings, "require_endorsement_keys", "false"},
                                 {object_kind::settings, "require_crls", "false"},
                                 {object_kind::settings, "require_safe_clock", "false"},

@@ -58,7 +58,6 @@ struct authority_overview {
   std::optional<std::vector<lockout>> locked_out;
   std::optional<std::vector<std::string>> locked_out_unknown; ///< Why there may be more of them.
   std::optional<std::vector<unmatched_name>> unmatched;       ///< Missing images and host groups.
-  std::optional<bool> strict_changes;
   std::optional<std::int64_t> last_stored_backup; ///< The newest one that a client has read back.
   std::optional<std::vector<key_refusals>> refused_keys;
   std::optional<bool> is_rekeying;
@@ -70,9 +69,9 @@ struct authority_overview {
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
                       (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
-                       strict_changes, key_providers_unknown, locked_out, locked_out_unknown,
-                       unmatched, last_stored_backup, refused_keys, is_rekeying, rekey_unknown,
-                       not_in_backup, held_keys_locked, rival_eras, software))
+                       key_providers_unknown, locked_out, locked_out_unknown, unmatched,
+                       last_stored_backup, refused_keys, is_rekeying, rekey_unknown, not_in_backup,
+                       held_keys_locked, rival_eras, software))
 
 /// In `examples`, the results of boot checks have this prefix, and states have none.
 inline constexpr std::string_view boot_examples_prefix = "boot-";

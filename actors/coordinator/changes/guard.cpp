@@ -69,70 +69,28 @@ bool needs_prediction(const guarded_change& change, bool is_attended) {
   return out;
 }
 
-std::string strict_mode_key(const cluster_nodes& nodes) {
-  return "strict-changes/" + nodes.all().front().cluster;
+/// Returns whether the task may go on. VMware's clients know no header for consent, so vCenter's
+/// operations need it only from a caller who asks to be guarded.
+bool has_consent(const task_ptr& run) {
+  if (!run)
+    return false;
+  const auto& change = run->change();
+  return change.consent == "yes" ||
+         (change.consent.empty() && !change.operation.starts_with("custos:"));
 }
 
-/// Keeps the setting at the coordinators, for changes of their own while no node answers.
-later<void> remember_strict_mode(const cluster_nodes& nodes, bool is_strict) {
-  const auto& ports = nodes.calls().ports();
-  const auto store = history_store(ports);
-  if (!store)
-    co_return;
-  const auto write = [&]() -> result<void> {
-    const auto key = strict_mode_key(nodes);
-    if (const auto kept = store->get(key); kept && kept->has_value() == is_strict)
-      return {};
-    rocksdb::write_batch batch;
-    if (is_strict)
-      batch.put(key, std::string_view("true"));
-    else
-      batch.erase(key);
-    return store->write(batch);
-  };
-  if (const auto written = co_await hand_to_actor(ports, write); !written)
-    add_warning(nodes, "the coordinator cannot store whether the site is strict: " +
-                           written.failure().message);
-}
-
-bool has_strict_changes(const boost::json::object& settings) {
-  return cluster::decode_object<attestation_settings>(settings).strict_changes;
-}
-
-async<bool> is_strict_site(const cluster_nodes& nodes) {
-  const auto settings = co_await nodes.read("settings", "settings");
-  if (settings) {
-    co_await remember_strict_mode(nodes, has_strict_changes(*settings));
-    co_return has_strict_changes(*settings);
-  }
-  if (const auto store = history_store(nodes.calls().ports()))
-    if (const auto kept = store->get(strict_mode_key(nodes)); kept && *kept)
-      co_return true;
-  co_return settings.failure();
-}
-
-/// Fails unless the change may go on. A mere doubt stops only a timer, or a site in strict mode.
-async<> check_consent(const cluster_nodes& nodes, std::vector<std::string> effect,
-                      bool is_certain) {
-  const auto& run = nodes.task();
-  if (run && run->change().consent == "yes")
-    co_return result<void>();
-  if (run && run->change().consent != "no" && !(is_certain && run->change().consent == "ask")) {
-    if (nodes.all().empty())
-      co_return result<void>();
-    CUSTOS_CO_TRY(const bool is_strict, co_await is_strict_site(nodes));
-    if (!is_strict)
-      co_return result<void>();
-    if (run->change().consent.empty())
-      effect.emplace_back(
-          "This site is strict, so confirm with --yes or the header Custos-Confirm: yes.");
-  }
+/// Fails with the effect as its message, unless the task has consent.
+result<void> check_consent(const cluster_nodes& nodes, std::vector<std::string> effect) {
+  if (has_consent(nodes.task()))
+    return {};
+  if (nodes.task() && nodes.task()->change().consent.empty())
+    effect.emplace_back("To confirm this, send the header Custos-Confirm: yes.");
   for (auto& line : effect)
     if (!line.ends_with('.') && !line.ends_with('?'))
       line += '.';
   auto refusal = make_error(errc::invalid_argument, text::joined(effect, "\n"));
   refusal.check = protocol::unconfirmed_check;
-  co_return refusal;
+  return refusal;
 }
 
 /// Returns what an enforced image does not check, or an empty text if there is no such thing.
@@ -144,7 +102,7 @@ std::string gap_of_image(const maybe_document& document) {
   return !image.audit_only && covered.has("no") ? protocol::gap_in_words(covered) : "";
 }
 
-/// Fails on a strict site if an unconfirmed change lets hosts boot any kernel, arguments or initrd.
+/// Fails if an unconfirmed change lets hosts boot any kernel, arguments or initrd.
 async<> check_coverage(const cluster_nodes& nodes, const guarded_change& change) {
   for (const auto& one : change.writes) {
     const auto gap = one.kind == object_kind::base_image ? gap_of_image(document_in(one)) : "";
@@ -152,19 +110,19 @@ async<> check_coverage(const cluster_nodes& nodes, const guarded_change& change)
       continue;
     std::vector<std::string> effect(1, "The image " + one.name + " ");
     effect.front().append(gap).append(", so a host would get keys with any");
-    CUSTOS_CO_CHECK(co_await check_consent(nodes, std::move(effect), false));
+    CUSTOS_CO_CHECK(check_consent(nodes, std::move(effect)));
   }
   co_return result<void>();
 }
 
-/// Fails if a person at a terminal has yet to confirm a change that gives access back.
+/// Fails if an unconfirmed change gives access back.
 async<> check_returned_access(const cluster_nodes& nodes, const guarded_change& change) {
   for (const auto& one : change.writes) {
     std::vector<std::string> effect(
         1, returned_access(nodes.task()->change().operation, one.kind, one.name,
                            change.before.at({one.kind, one.name}), document_in(one)));
     if (!effect.front().empty())
-      co_return co_await check_consent(nodes, std::move(effect), true);
+      co_return check_consent(nodes, std::move(effect));
   }
   co_return result<void>();
 }
@@ -199,7 +157,7 @@ async<protocol::change_remarks> judge_change(const cluster_nodes& nodes,
       question.notes.push_back(protocol::counted_hosts(impact.image_users) +
                                " last ran this image.");
     std::ranges::move(question.notes, std::back_inserter(question.warnings));
-    CUSTOS_CO_CHECK(co_await check_consent(nodes, question.warnings, impact.harms_hosts()));
+    CUSTOS_CO_CHECK(check_consent(nodes, question.warnings));
   }
   co_return describe("will");
 }
@@ -256,7 +214,7 @@ async<> run_guarded(const cluster_nodes& nodes, protocol::config_writes writes, 
   if (is_judged) {
     CUSTOS_CO_TRY(remarks, co_await judge_change(nodes, change));
   }
-  if (run && run->change().consent == "ask" && !is_undo) { // Every undo has its own question.
+  if (run && run->change().consent != "no") {
     CUSTOS_CO_CHECK(co_await check_returned_access(nodes, change));
   }
   CUSTOS_CO_CHECK(co_await act());
@@ -273,8 +231,6 @@ async<> run_guarded(const cluster_nodes& nodes, protocol::config_writes writes, 
   for (const auto& one : change.writes) {
     const auto& before = change.before.at({one.kind, one.name});
     const auto after = document_in(one);
-    if (one.kind == object_kind::settings)
-      co_await remember_strict_mode(nodes, after && has_strict_changes(*after));
     if (one.kind == object_kind::base_image && before && after && before->contains("updates") &&
         json::value_of(*after, "updates").is_null())
       co_await withdraw_announcements(nodes, one.name);
@@ -295,7 +251,7 @@ async<> pass_guard_with_approval(const cluster_nodes& nodes, std::string host,
 }
 
 async<> require_consent(const cluster_nodes& nodes, std::string warning) {
-  CUSTOS_CO_CHECK(co_await check_consent(nodes, std::vector<std::string>(1, warning), true));
+  CUSTOS_CO_CHECK(check_consent(nodes, std::vector<std::string>(1, warning)));
   add_warning(nodes, std::move(warning));
   co_return result<void>();
 }

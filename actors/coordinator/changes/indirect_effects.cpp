@@ -38,7 +38,6 @@ struct guarded_setting {
 };
 constexpr guarded_setting serves_hosts{"services_enabled", &attestation_settings::services_enabled};
 constexpr guarded_setting open_enrolment{"open_enrolment", &attestation_settings::open_enrolment};
-constexpr guarded_setting strict_changes{"strict_changes", &attestation_settings::strict_changes};
 
 bool is_switched_on(const bj::object& settings, const guarded_setting& which) {
   return cluster::decode_object<attestation_settings>(settings).*which.member;
@@ -232,7 +231,7 @@ async<> guard_settings(const rooms&, const call& c) {
     wanted = body.as_object(); // the row has read it as one
   }
   CUSTOS_CO_TRY(const auto current, co_await c.nodes.read("settings", "settings"));
-  for (const auto* const setting : {&serves_hosts, &open_enrolment, &strict_changes}) {
+  for (const auto* const setting : {&serves_hosts, &open_enrolment}) {
     const bool is_written = c.request.method == "DELETE" || wanted.contains(setting->name);
     if (is_written && is_switched_on(wanted, *setting) != is_switched_on(current, *setting))
       co_return require_host_management(c, std::string("the call changes ") + setting->name);

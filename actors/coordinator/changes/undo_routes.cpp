@@ -305,8 +305,6 @@ async<reply> undo_change(const rooms& in, call& c, const chosen_change& chosen) 
     nodes.work_for(c.run);
     CUSTOS_CO_CHECK(co_await require_consent(nodes, *chosen.about.caution));
   }
-  if (change.consent.empty())
-    change.consent = "ask";
 
   if (chosen.about.operation == "custos:Hosts.rename")
     CUSTOS_CO_CHECK(co_await undo_rename(in, c, chosen.about));

@@ -69,10 +69,6 @@ async<reply> preview_change(call& c, bj::object changes) {
     co_return protocol::encode(unknown);
   }
   CUSTOS_CO_TRY(auto impact, co_await predict(c.nodes, changes, c.patience));
-  // If this read fails, the guard still enforces the setting.
-  const auto settings = co_await answering.read("settings", "settings");
-  impact.is_strict =
-      settings && cluster::decode_object<attestation_settings>(*settings).strict_changes;
   co_return protocol::encode(impact);
 }
 

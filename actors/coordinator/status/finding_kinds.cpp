@@ -139,8 +139,6 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
     {"strangers-admitted", severity::notice, passes, "Enrolment", own,
      "The nodes admit {hosts} that did not join.",
      "closed; admitted but in no trusted cluster: {count}"},
-    {"changes-not-strict", severity::notice, passes, "Changes", own,
-     "Scripts can cut hosts off without --yes.", "scripts can cut hosts off without --yes"},
     {"rekey-unfinished", severity::warning, passes, "Rekey", summed,
      "The keys from before the rekey are still valid."},
     {"rekey-unknown", severity::unknown, passes, "Rekey", own,

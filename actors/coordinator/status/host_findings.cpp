@@ -122,10 +122,6 @@ void judge_hosts(const protocol::overview& site, site_findings& out) {
                      .cluster = cluster.cluster,
                      .count = site.unlisted_hosts,
                      .remedy = "custos host verdicts"});
-    if (cluster.strict_changes == false)
-      out.push_back({.code = "changes-not-strict",
-                     .cluster = cluster.cluster,
-                     .remedy = "custos trust settings --strict-changes true"});
   }
 }
 

@@ -98,13 +98,12 @@ later<provider_overview> health_of_one(cluster_nodes nodes, std::string provider
   co_return health_of_provider(provider, said, patience);
 }
 
-/// Sets `open_enrolment` and `strict_changes`, unless no node reports its settings.
+/// Sets `open_enrolment`, unless no node reports its settings.
 async<> add_enrolment(cluster_nodes nodes, authority_overview& to) {
   const auto settings = co_await nodes.read_all("settings");
   if (settings && !settings->objects.empty()) {
     const auto stored = decode_stored<attestation_settings>(settings->objects.front().document);
     to.open_enrolment = stored.open_enrolment;
-    to.strict_changes = stored.strict_changes;
   }
   co_return result<void>();
 }

@@ -125,7 +125,6 @@ struct change_impact {
   std::vector<key_effect> keys;
   std::int64_t unjudged = 0; ///< The bound hosts without a verdict. `unknown` then ends with them.
 
-  bool is_strict = false;   ///< The site requires a confirmation if the change harms hosts, or may.
   std::int64_t assumed = 0; ///< So many of the refused hosts may pass after all.
 
   [[nodiscard]] bool harms_hosts() const {
@@ -134,7 +133,7 @@ struct change_impact {
 };
 BOOST_DESCRIBE_STRUCT(change_impact, (),
                       (losing, gaining, providers, denials, unmatched, unknown, refused, accepted,
-                       image_users, key_holders, keys, unjudged, is_strict, assumed))
+                       image_users, key_holders, keys, unjudged, assumed))
 
 /// Attested hosts that have keys of a provider and cannot open them.
 struct lockout {
