@@ -12,7 +12,6 @@
 #include "cli/cluster/node_names.hpp"
 #include "cli/cluster/restored_object.hpp"
 #include "cli/cluster/site_backup.hpp"
-#include "cli/cluster/stored_passphrase.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/disaster/earlier_eras.hpp"
 #include "cli/disaster/restored_keys.hpp"
@@ -100,11 +99,10 @@ result<object_address> address_of(const std::string& text) {
   return object_address{*kind, text.substr(slash + 1)};
 }
 
-/// Opens the backup with the given key, or else with the passphrase of `custos backup create`.
+/// Opens the backup with the given key, or else with the secret that a person types.
 result<opened_backup> open_for_objects(const object_arguments& a) {
   auto with = a.with;
-  if (!with.given())
-    with.passphrase_file = stored_passphrase_file();
+  CUSTOS_CHECK(with.take_passphrase());
   return open_backup(a.file, with);
 }
 
@@ -327,8 +325,7 @@ void add_create(command_set& commands, CLI::App* group) {
            "File for the backup, mode 0600; an existing file is not overwritten. Without --node "
            "and --from-coordinator: the folder for both files; default: ~/custos-backups");
   add_file(c, "--passphrase-file", a.passphrase_file,
-           "File with the passphrase that opens the backup; default without --node and "
-           "--from-coordinator: ~/.config/custos/backup-passphrase, which is created if needed");
+           "File with a passphrase that opens the backup, as the recovery secret does");
   add_file(c, "--recipient", a.recipient,
            "PEM file: public key (P-256) of the recipient, whose private key opens the backup");
 }
