@@ -111,7 +111,8 @@ class World:
     def set_up(self):
         self.servers.up()
         self.servers.add("n1")
-        self.custos("login " + self.on_server("n1", "custos --json init prod").json["login_token"], must=True)
+        made = self.on_server("n1", "custos --json init prod --node-key file")
+        self.custos("login " + made.json["login_token"], must=True)
         [primary] = self.primary_keys("disk")
         self.config.providers["disk"] = Provider((primary,), primary)
         self.custos("provider set disk --calls-per-second 100000", must=True)

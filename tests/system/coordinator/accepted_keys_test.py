@@ -144,7 +144,8 @@ class Keys(KeySite):
         [file] = (self.folder / "backup").glob("*-cluster.custos-backup")
         s.custos("backup", "restore", file, "--passphrase-file", self.secret_file(), "--data-dir",
                  (node := s.new_node("m1"))["dir"], "--node-name", "m1", "--addresses", "127.0.0.1",
-                 "--cluster-address", f"127.0.0.1:{node['link_seen']}", "--admin-dir", self.folder / "new")
+                 "--cluster-address", f"127.0.0.1:{node['link_seen']}", "--admin-dir", self.folder / "new",
+                 "--take-over", "--node-key", "file")
         s.start_node("m1")
         s.leader("m1")
         self.node, restored = node["port"], self.folder / "new/admin"

@@ -25,13 +25,14 @@ class Commands(JoinedSiteTest):
         (admin / "ca.crt").write_text("of another site")
         s.run("strace", "-f", "-y", "-e", "trace=fsync,rename", "-o", trace, s.binaries / "custos", "cluster",
               "init", "--name", "b", "--addresses", "127.0.0.1", "--data-dir", admin / "n",
-              "--admin-dir", admin)
+              "--admin-dir", admin, "--node-key", "file")
         self.assertEqual([file.read_text() for file in admin.glob("ca-*.crt")], ["of another site"])
         self.assertRegex(trace.read_text(), rf'admin\.key"\) += 0\n\d+ +fsync\(\d+<{re.escape(str(admin))}>')
 
         self.custos("cluster", "token", "--out", self.folder / "token")
         join = ("cluster", "join", "--token-file", self.folder / "token", "--node-name", "n2", "--addresses",
-                "127.0.0.1", "--cluster-address", f"127.0.0.1:{s.new_node('n2')['link']}", "--data-dir")
+                "127.0.0.1", "--cluster-address", f"127.0.0.1:{s.new_node('n2')['link']}",
+                "--node-key", "file", "--data-dir")
         self.script(*join, trace / "below-a-file", code=73)
         self.script(*join, self.folder / "n2")
 

@@ -742,14 +742,15 @@ class WholePath(unittest.TestCase):
         token = self.folder / "once.token"
         s.custos("cluster", "token", "--node", self.urls[0], "--out", token)
         self.assertEqual(token.stat().st_mode & 0o777, 0o600)
-        join = ("cluster", "join", "--token-file", token, "--addresses", "127.0.0.1", "--data-dir")
+        join = ("cluster", "join", "--token-file", token, "--addresses", "127.0.0.1",
+                "--node-key", "file", "--data-dir")
         s.custos(*join, self.folder / "n4", "--node-name", "n4")
         again = s.custos(*join, self.folder / "n5", "--node-name", "n5", check=False)
         self.assertEqual(again.returncode, 77, again.stderr)
         self.assertFalse((self.folder / "n5").exists())
         members = {m["node"]: m["role"] for m in s.cluster_status("n2")["members"]}
         self.assertEqual(members["n4"], "standby", "it votes when it has caught up, not before")
-        s.custos("cluster", "remove", "n4", "--node", self.urls[1])
+        s.custos("--yes", "cluster", "remove", "n4", "--node", self.urls[1])
         self.assertNotIn("n4", {m["node"] for m in s.cluster_status("n2")["members"]})
 
     # ---- secrets ------------------------------------------------------------------------------

@@ -219,7 +219,7 @@ class Terminal(unittest.TestCase):
         token = self.folder / "n4.token"
         self.custos(f"cluster token --node n2 --out {token}")
         s.run(BINARIES / "custos", "cluster", "join", "--token-file", token, "--node-name", "n4",
-              "--data-dir", self.folder / "n4", "--addresses", "127.0.0.1",
+              "--data-dir", self.folder / "n4", "--addresses", "127.0.0.1", "--node-key", "file",
               env={"XDG_CONFIG_HOME": str(self.folder / "no-login")})
 
 

@@ -49,7 +49,7 @@ class NamedStack(Stack):
         n.update(port=443, seen=443, url=ISSUER)
         self.custos("cluster", "init", "--data-dir", n["dir"], "--name", "demo", "--node-name", name,
                     "--addresses", "n1.example.org,127.0.0.1", "--cluster-address", f"127.0.0.1:{n['link']}",
-                    "--admin-dir", self.admin)
+                    "--admin-dir", self.admin, "--node-key", "file")
         self.start_node(name)
 
 

@@ -321,7 +321,7 @@ class Restore(Site):
         s.custos("backup", "restore", self.folder / "early.custos-backup",
                  "--passphrase-file", passphrase_file(s), "--data-dir", node["dir"],
                  "--node-name", "n1", "--addresses", "127.0.0.1,localhost",
-                 "--cluster-address", f"127.0.0.1:{node['link_seen']}")
+                 "--cluster-address", f"127.0.0.1:{node['link_seen']}", "--take-over", "--node-key", "file")
         s.start_node("n1")
         for host in self.HOSTS:
             wait_for(f"{host} attests",

@@ -156,7 +156,7 @@ class FipsMode(unittest.TestCase):
         node = other.new_node("n1")
         restore = ("backup", "restore", SCRYPT_BACKUP, "--passphrase-file", self.secret, "--data-dir",
                    node["dir"], "--node-name", "n1", "--addresses", "127.0.0.1",
-                   "--cluster-address", f"127.0.0.1:{node['link']}")
+                   "--cluster-address", f"127.0.0.1:{node['link']}", "--take-over", "--node-key", "file")
         self.refused(other.custos(*restore, check=False), BAD_DATA,
                      "needs scrypt, which OpenSSL does not offer in FIPS mode: run this command on a machine")
         with self.outside_fips_mode(other):
@@ -201,7 +201,7 @@ class FipsMode(unittest.TestCase):
                      CONFIGURATION, "openssl list -providers")
         for command in (("backup", "verify", SCRYPT_BACKUP),
                         ("cluster", "init", "--name", "lab", "--data-dir", other.folder / "n1",
-                         "--admin-dir", other.admin)):
+                         "--admin-dir", other.admin, "--node-key", "file")):
             done = other.run(broken.bin / "custos", *command, check=False)
             self.assertNotEqual(done.returncode, 0)
             self.assertIn("openssl list -providers", done.stderr)

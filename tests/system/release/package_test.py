@@ -84,7 +84,7 @@ class Test:
 
     def set_up(self):
         self.run(ONE_MACHINE)
-        self.run(self.printed("custos cluster init"))
+        self.run(self.printed("custos cluster init", **{"cluster init": "cluster init --node-key file"}))
         self.run("export CUSTOS_CA=~/custos/ca.crt CUSTOS_CERT=~/custos/admin.crt "
                  "CUSTOS_KEY=~/custos/admin.key")
         self.run(self.printed("--name coordinator", NODE=NAME))

@@ -41,7 +41,8 @@ class StackWithIpv6(Stack):
         n = self.new_node(name)
         self.custos("cluster", "init", "--data-dir", n["dir"], "--name", "demo", "--node-name", name,
                     "--issuer", n["url"], "--addresses", f"127.0.0.1,::1,{NAME}",
-                    "--cluster-address", f"127.0.0.1:{n['link']}", "--admin-dir", self.admin)
+                    "--cluster-address", f"127.0.0.1:{n['link']}", "--admin-dir", self.admin,
+                    "--node-key", "file")
         self.start(name, self.binaries / "custos-node", "--data-dir", n["dir"], "--listen",
                    f"[::]:{n['port']}", "--ops-listen", f"127.0.0.1:{n['ops']}", "--cluster-listen",
                    f"127.0.0.1:{n['link']}")

@@ -177,7 +177,8 @@ def restore(w, wrong_days=0, is_in_place=False):
     w.config.forgotten_names.clear()
     for name, file in w.files.items():
         file.was_forgotten = name not in backup.registered
-    w.on_server("n1", f"custos restore backups {backup.secret}")
+    w.on_server("n1", f"custos restore backups {backup.secret} --node-key file"
+                      f"{'' if w.is_earlier else ' --take-over'}")
     if wrong_days:
         w.servers.add_days(-wrong_days)
         w.servers.restart_all()

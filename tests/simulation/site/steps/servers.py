@@ -57,7 +57,7 @@ def add_servers(w):
     for name in sorted(set(SERVERS) - set(w.model.servers)):
         w.servers.add(name)
         token = w.custos(f"cluster token --node {node_url('n1')}", must=True).out.strip()
-        w.on_server(name, f"custos join {token}")
+        w.on_server(name, f"custos join {token} --node-key file")
         w.model.servers.append(name)
     w.settle()
     return True
