@@ -43,15 +43,20 @@ result<void> read_changes(const audit_source& from, audit::record_query query, c
   return {};
 }
 
-void print_sentences(const session& s, std::vector<logged_change> changes, bool all,
-                     std::int64_t now) {
+void print_changes(session& s, const change_list& found, bool all, std::int64_t now) {
+  if (s.options().output == "json")
+    return s.show(json_of(found.changes()));
+  const bool in_sentences = is_for_people(s);
+  auto changes = in_sentences ? found.distinct() : found.changes();
   const auto routine = all ? 0 : std::erase_if(changes, audit::is_routine);
-  std::cout << sentences_of(changes, now);
+  std::cout << (in_sentences ? sentences_of(changes, now) : lines_of(changes, now));
   if (routine != 0)
     s.say("Routine changes, such as hosts that joined, are left out (" + std::to_string(routine) +
           "); --all shows them.");
   else if (changes.empty())
-    s.say("Nothing was changed.");
+    s.say("No change was found.");
+  if (in_sentences && std::ranges::contains(changes, first_login_name, &logged_change::who))
+    explain_first_login(s);
 }
 
 result<void> show_changes(session& s, const changes_arguments& a) {
@@ -72,29 +77,18 @@ result<void> show_changes(session& s, const changes_arguments& a) {
       warn("Changes that " + gap.log + " made are missing, because " + gap.message);
     else if (gap.kind != audit::gap_kind::beginning)
       warn("Changes that " + gap.log + " made may be missing: " + gap.message);
+  auto outcome = nodes.check_complete();
   for (const auto& node : nodes.all)
     if (auto done = read_changes(node, query, found); !done) {
       if (!passes(done.failure()))
         return done;
       warn("Changes that " + node.name +
            " made are missing, because its log cannot be read: " + complaint_of(done.failure()));
+      if (outcome)
+        outcome = make_error(errc::unavailable, "the log of " + node.name + " cannot be read");
     }
-  if (is_for_people(s)) {
-    const auto distinct = found.distinct();
-    print_sentences(s, distinct, a.all, now);
-    if (std::ranges::count(distinct, first_login_name, &logged_change::who) != 0)
-      explain_first_login(s);
-    return {};
-  }
-  const auto changes = found.changes();
-  if (s.options().output == "json") {
-    s.show(json_of(changes));
-    return {};
-  }
-  std::cout << lines_of(changes, now);
-  if (changes.empty())
-    s.say("Nothing was changed.");
-  return {};
+  print_changes(s, found, a.all, now);
+  return outcome;
 }
 
 } // namespace
@@ -108,7 +102,8 @@ void add_audit_changes_command(command_set& commands) {
   c->add_option("--since", a.since,
                 "yesterday, today, 3 days, 2h, 2026-01-31 or 2026-01-31T12:00:00Z")
       ->capture_default_str();
-  c->add_flag("--all", a.all, "On a terminal, also show routine changes such as hosts that joined");
+  c->add_flag("--all", a.all,
+              "Also show routine changes such as hosts that joined, which JSON always includes");
 }
 
 } // namespace custos::cli

@@ -18,7 +18,6 @@
 #include <filesystem>
 #include <iostream>
 #include <thread>
-#include <unistd.h>
 
 namespace custos::cli {
 
@@ -92,7 +91,7 @@ result<void> read_new(const session& s, const audit_source& from, audit::record_
 
 result<void> show_newest(session& s, const tail_arguments& a) {
   CUSTOS_TRY(const auto query, audit::query_of(a.filter));
-  CUSTOS_TRY(const auto found, sources_of(s, with_default(a.place)));
+  CUSTOS_TRY(const auto found, sources_of(s, a.place));
   const auto& sources = found.all;
   std::vector<audit::record_query> at(sources.size(), query);
   std::vector<tailed_line> lines;
@@ -107,8 +106,11 @@ result<void> show_newest(session& s, const tail_arguments& a) {
   }
   print(lines);
   found.print_gaps(false);
+  if (!a.follow)
+    return found.check_complete();
+  // The copies of a silent server go on when it is back.
   CUSTOS_CHECK(found.check_reachable());
-  while (a.follow && std::cout) {
+  while (std::cout) {
     std::this_thread::sleep_for(follow_interval);
     for (std::size_t i = 0; i < sources.size(); ++i)
       if (auto done = read_new(s, sources[i], at[i], std::string::npos, lines); !done) {
@@ -222,10 +224,7 @@ result<void> export_records(session& s, const export_records_arguments& a) {
   }
   sources.print_gaps(true);
   s.say(std::to_string(written) + " records");
-  if (!place.uses_copies() && place.node.empty() && place.directory.empty() &&
-      ::isatty(STDERR_FILENO) == 1)
-    s.say("This is only the coordinator's log. Add --site to export the logs of the nodes too.");
-  return sources.check_reachable();
+  return sources.check_complete();
 }
 
 void add_filter(CLI::App* c, tail_arguments& a, const std::string& name, const std::string& what) {
@@ -238,7 +237,7 @@ void add_tail(command_set& commands, CLI::App* group) {
   add_place_options(c, a.place);
   c->add_flag("--all-nodes", a.place.all_nodes,
               "The logs of all nodes of the trust authority cluster, merged by time")
-      ->excludes("--site", "--log");
+      ->excludes("--site", "--log", "--node", "--directory");
   c->add_flag("--follow,-f", a.follow, "Keep running and show new records");
   add_number(c, "--lines,-n", a.lines, 1, 100000, "Number of records from each log");
   add_filter(c, a, "actor", "Only records of this caller; a trailing * matches any suffix");

@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <unistd.h>
 
 namespace custos::cli {
 
@@ -94,42 +93,53 @@ audit_sources sources_of_trails(audit::site_trails site) {
   return out;
 }
 
-result<void> add_standby_gaps(session& s, std::vector<audit::trail_gap>& gaps) {
+result<void> add_standby_gaps(session& s, audit_sources& to) {
   const auto group = or_empty_without_route(read_coordinators(s));
   if (!group) // A coordinator that is down has its gap already.
     return passes(group.failure()) ? result<void>() : group.failure();
   for (const auto& one : group->coordinators)
-    if (!one.answers)
-      gaps.push_back(audit::standby_gap(one.name));
+    if (!one.answers) {
+      to.gaps.push_back(audit::standby_gap(one.name));
+      to.silent.push_back(to.gaps.back().log);
+    }
   return {};
 }
 
 result<audit_sources> sources_with_copies(session& s, const audit_place& place) {
-  CUSTOS_TRY(auto nodes, nodes_of_place(s, place));
+  CUSTOS_TRY(const auto nodes, nodes_of_place(s, place));
   std::optional<audit::log_server> active;
   if (place.node.empty())
     active = coordinator_itself(s);
-  CUSTOS_TRY(auto site, audit::find_trails(active, std::move(nodes), rules_of_place(place)));
+  CUSTOS_TRY(auto site, audit::find_trails(active, nodes, rules_of_place(place)));
   auto found = sources_of_trails(std::move(site));
+  for (const auto& node : nodes) {
+    const auto is_original = [&node](const audit_source& one) {
+      return one.name == node.name && one.has_original;
+    };
+    if (std::ranges::contains(found.all, node.name, &audit_source::name) &&
+        std::ranges::none_of(found.all, is_original))
+      found.silent.push_back(node.name);
+  }
   if (place.node.empty() && (place.site || place.log == "coordinator"))
-    CUSTOS_CHECK(add_standby_gaps(s, found.gaps));
+    CUSTOS_CHECK(add_standby_gaps(s, found));
   if (!place.log.empty() && found.all.empty() && found.gaps.empty())
     return field_error(errc::not_found, "--log",
                        "no node that answers has a log named " + place.log +
-                           "; `custos audit verify --site` lists the logs");
+                           "; `custos audit verify` lists the logs");
   return found;
 }
 
 } // namespace
 
 void add_site_options(CLI::App* command, audit_place& place) {
-  command->add_option("--node", place.node,
-                      "Node whose log is read, https://host:port; with --site or --log, also the "
-                      "copies that it keeps");
+  command->add_option(
+      "--node", place.node,
+      "Node whose log is read instead of the site's, https://host:port; with --site "
+      "or --log, also the copies that it keeps");
   auto* const site = command->add_flag(
       "--site", place.site,
-      "The logs of the coordinator and all nodes, from copies where the original is gone; the "
-      "default on a terminal, while scripts get the coordinator's log");
+      "With --node: all logs and copies that it keeps. Without --node, all logs of the site are "
+      "the default");
   command
       ->add_option(
           "--log", place.log,
@@ -145,7 +155,7 @@ void add_place_options(CLI::App* command, audit_place& place) {
 
 audit_place with_default(audit_place place) {
   if (place.node.empty() && place.directory.empty() && !place.uses_copies())
-    place.site = ::isatty(STDOUT_FILENO) == 1;
+    place.site = true;
   return place;
 }
 
@@ -163,12 +173,25 @@ result<void> audit_sources::check_reachable() const {
                     "the records of " + found->log + " are incomplete; try again when it answers");
 }
 
-result<audit_sources> sources_of(session& s, const audit_place& place) {
+result<void> audit_sources::check_complete() const {
+  if (const auto broken = std::ranges::find(gaps, audit::gap_kind::broken, &audit::trail_gap::kind);
+      broken != gaps.end())
+    return make_error(errc::corrupted,
+                      "the log of " + broken->log + " is broken; run `custos audit verify`");
+  CUSTOS_CHECK(check_reachable());
+  if (silent.empty())
+    return {};
+  return make_error(errc::unavailable,
+                    silent.front() + " does not answer, so its newest records may be missing; try "
+                                     "again when it answers, or remove it if it is lost");
+}
+
+result<audit_sources> sources_of(session& s, const audit_place& named) {
+  const auto place = with_default(named);
   if (place.uses_copies())
     return sources_with_copies(s, place);
   if (place.directory.empty())
-    return audit_sources{{{"", audit::pages_of(place.node.empty() ? coordinator_itself(s)
-                                                                  : node_at(s, place.node))}}};
+    return audit_sources{{{"", audit::pages_of(node_at(s, place.node))}}};
   const auto read = [directory = place.directory](const auto& query) -> result<audit::record_page> {
     CUSTOS_TRY(const auto last, audit::last_record(directory));
     return audit::read_page(directory, query, last);

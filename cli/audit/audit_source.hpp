@@ -1,6 +1,5 @@
 #pragma once
-// Where `custos audit` reads: the coordinator's log, a node's, files, or the logs of the whole site
-// together with their copies.
+// Where `custos audit` reads: the logs of the whole site with their copies, one of them, or files.
 
 #include "actors/audit/trail.hpp"
 #include "cli/session.hpp"
@@ -25,8 +24,7 @@ void add_site_options(CLI::App* command, audit_place& place);
 /// Adds --directory as well.
 void add_place_options(CLI::App* command, audit_place& place);
 
-/// Selects the whole site if no place was named and standard output is a terminal. Scripts get the
-/// coordinator's log, as they did before there were copies.
+/// Selects the whole site if no place was named.
 audit_place with_default(audit_place place);
 
 /// One chain of records, page by page.
@@ -41,13 +39,19 @@ struct audit_source {
 struct audit_sources {
   std::vector<audit_source> all; ///< They live as long as the session.
   std::vector<audit::trail_gap> gaps = {};
+  /// The logs that are read only from copies, because a server of the site does not answer.
+  std::vector<std::string> silent = {};
 
   /// Prints the gaps on standard error. Archived beginnings are left out unless they are wanted.
   void print_gaps(bool with_beginnings) const;
   /// Fails with errc::unavailable if a whole log or copy could not be read.
   [[nodiscard]] result<void> check_reachable() const;
+  /// Also fails with errc::unavailable if a server is silent, and with errc::corrupted if a log is
+  /// broken.
+  [[nodiscard]] result<void> check_complete() const;
 };
-result<audit_sources> sources_of(session& s, const audit_place& place);
+/// Returns the chains of the named place, or of the whole site if none is named.
+result<audit_sources> sources_of(session& s, const audit_place& named);
 
 /// Converts the value of an option such as --since to the time of a record. An empty one stays
 /// empty.

@@ -193,6 +193,7 @@ result<void> verify_site(session& s, const verify_log_arguments& a, const audit_
   for (const auto& gap : sources.gaps)
     verdict.add(gap);
   CUSTOS_CHECK(verdict.show(s));
+  CUSTOS_CHECK(sources.check_complete());
   return current ? save_newest_checkpoint(a, *current) : result<void>();
 }
 
@@ -207,7 +208,12 @@ result<audit::chain_summary> verify_one_log(session& s, const verify_log_argumen
 result<void> verify_logs(session& s, const verify_log_arguments& a) {
   CUSTOS_TRY(auto demands, demands_of(s, a));
   const bool uses_checkpoint = !a.checkpoint.empty() || !a.save_checkpoint.empty();
-  const auto place = uses_checkpoint || !a.files.empty() ? a.place : with_default(a.place);
+  const auto place = a.files.empty() ? with_default(a.place) : a.place;
+  if (uses_checkpoint && place.site)
+    return field_error(errc::invalid_argument,
+                       a.checkpoint.empty() ? "--save-checkpoint" : "--checkpoint",
+                       "a checkpoint belongs to one log; add --log coordinator, --log NODE or "
+                       "--node URL");
   if (place.uses_copies())
     return verify_site(s, a, place, demands);
   if (a.files.size() == 1 && audit::is_site_export(a.files.front())) {
@@ -237,7 +243,7 @@ void add_audit_verify_command(command_set& commands, CLI::App* group) {
       verify_logs);
   auto* const files = add_file(c, "files", a.files,
                                "Directories and files of one log, such as its archive and its "
-                               "current directory, or an export; default: read through the API");
+                               "current directory, or an export; default: all logs of the site");
   add_site_options(c, a.place);
   files->excludes("--node", "--site", "--log");
   add_file(

@@ -34,7 +34,7 @@ std::string report_format_of(const session& s, const report_arguments& a) {
   return s.options().output == "json" ? "json" : "html";
 }
 
-/// Fails with the exit code that `custos audit verify --site` would have.
+/// Fails with the exit code that `custos audit verify` would have.
 result<void> judge_report(const bj::object& report) {
   const auto has = [&report](const char* table, const char* column, const char* value) {
     return std::ranges::any_of(json::array_of(report, table), [&](const bj::value& row) {

@@ -112,7 +112,7 @@ async<> site_logs::find() {
   do {
     if (++rounds > assembly_rounds_max)
       co_return make_error(errc::too_large, "the logs have too many copies to be compared here; "
-                                            "use `custos audit export --site`");
+                                            "use `custos audit export`");
     co_await fetch_missing();
     CUSTOS_CO_CHECK(assemble());
   } while (!missing_.empty());

@@ -218,7 +218,7 @@ bj::array report_limits() {
       "that, and with the time of its report. Uses of a key that a host has fetched leave no "
       "record.",
       "The coordinator has verified the logs, including its own. For an independent check, run "
-      "`custos audit verify --site` on another machine.",
+      "`custos audit verify` on another machine.",
       "A report reads the logs for at most " + std::to_string(report_reading_s_max) +
           " seconds, and stops at " + std::to_string(reported_changes_max) + " changes or " +
           std::to_string(reported_openings_max) +

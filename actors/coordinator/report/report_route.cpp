@@ -117,7 +117,7 @@ async<> find_lost_logs(const rooms& in, site_logs& logs, const site_chain& chain
     if (in.now() >= deadline) {
       report.log_notes.push_back(
           "There was no time to search the log of " + chain.trail.log +
-          " for recoveries, which can lose other logs. Run `custos audit verify --site`.");
+          " for recoveries, which can lose other logs. Run `custos audit verify`.");
       co_return result<void>();
     }
     query.after = page.next;

@@ -123,31 +123,48 @@ class Copies(Site):
 
     def check_reading_without(self, lost, records):
         s = self.stack
+
+        def incomplete(*words):
+            done = s.custos(*words, check=False)
+            self.assertEqual(done.returncode, 69, done.stdout + done.stderr)
+            self.assertIn(f"{lost} does not answer", done.stderr)
+            return done.stdout
+
         shown = s.custos("audit", "tail", "--all-nodes", "--action", "key.generate", check=False)
-        self.assertEqual(shown.returncode, 0, shown.stderr)
+        self.assertEqual(shown.returncode, 69, shown.stderr)
         self.assertRegex(shown.stdout, rf"{lost}  .*key\.generate")
         self.assertIn(f"Gap in the log of {lost}: the original is not available", shown.stderr)
 
-        site = s.custos_json("audit", "verify", "--site")
+        site = json.loads(incomplete("--json", "audit", "verify"))
         self.assertEqual([one["log"] for one in site["logs"]], ["coordinator", "n1", "n2", "n3"])
         self.assertEqual([(gap["log"], gap["kind"]) for gap in site["gaps"]], [(lost, "end")])
-        [copied] = s.custos_json("audit", "verify", "--log", lost)["logs"]
+        [copied] = json.loads(incomplete("--json", "audit", "verify", "--log", lost))["logs"]
         self.assertEqual(copied["signed_by"], f"node:{lost}")
         self.assertGreaterEqual(copied["last"], len(records))
         s.custos("audit", "verify", self.folder / copied["copies_on"][0] / "audit-copies" / lost / "1")
         self.assertIn("has a log named n9", s.custos("audit", "verify", "--log", "n9", check=False).stderr)
 
         exported = self.folder / "site.jsonl"
-        exported.write_text(s.custos("audit", "export", "--site"))
+        exported.write_text(incomplete("audit", "export"))
         self.assertIn("\n".join([f'{{"log":"{lost}"}}', *records]), exported.read_text())
         self.assertEqual(len(s.custos_json("audit", "verify", exported)["logs"]), 4)
-        table = csv.DictReader(s.custos("audit", "export", "--site", "--format", "csv").splitlines())
+        table = csv.DictReader(incomplete("audit", "export", "--format", "csv").splitlines())
         self.assertIn((lost, "key.generate"), [(row["log"], row["action"]) for row in table])
 
-        # A terminal gets the site, and a script gets the coordinator's log.
         self.assertIn("key.generate", self.on_terminal("audit", "tail", "--action", "key.*"))
-        self.assertEqual(s.custos("audit", "tail", "--action", "key.*"), "")
-        self.assertEqual(s.custos_json("audit", "verify")["signed_by"], "coordinator")
+        self.assertIn("key.generate", incomplete("audit", "tail", "--action", "key.*"))
+        self.assertIn("provider", incomplete("audit", "changes"))
+        self.assertEqual(s.custos("audit", "tail", "--log", "coordinator", "--action", "key.*"), "")
+        [own] = s.custos_json("audit", "verify", "--log", "coordinator")["logs"]
+        self.assertEqual(own["signed_by"], "coordinator")
+
+    def check_one_checkpoint_is_no_verdict_on_the_site(self):
+        s, kept = self.stack, self.folder / "coordinator.jws"
+        refused = s.custos("audit", "verify", "--save-checkpoint", kept, check=False)
+        self.assertEqual((refused.returncode, kept.exists()), (64, False))
+        self.assertIn("--log coordinator", refused.stderr)
+        s.custos("audit", "verify", "--log", "coordinator", "--save-checkpoint", kept)
+        s.custos("audit", "verify", "--log", "coordinator", "--checkpoint", kept)
 
     def test_the_logs_of_lost_machines_are_read_from_their_copies(self):
         s = self.stack
@@ -155,6 +172,7 @@ class Copies(Site):
         self.start_with_host(("n1", "n2", "n3"))
         wait_for("a key", lambda: self.new_key("first").returncode == 0)
         self.assertEqual(s.custos_json("audit", "verify", "--site")["gaps"], [])
+        self.check_one_checkpoint_is_no_verdict_on_the_site()
         lost = s.node_that_generated_for("web")
         keeper, other = (name for name in s.nodes if name != lost)
         self.wait_copied(lost, f"{other}/audit-copies/{lost}/1/audit.jsonl")
@@ -197,14 +215,15 @@ class Copies(Site):
         log.write_text(whole_lines(log)[0] + "\n")
         s.start_node("n1")
         s.custos("audit", "verify", "--node", s.nodes["n1"]["url"])
-        site = s.custos("audit", "verify", "--site", check=False)
+        site = s.custos("audit", "verify", check=False)
         self.assertEqual(site.returncode, 65, site.stdout + site.stderr)
         self.assertRegex(site.stderr, "n1: .*(cut off|rewritten)")
+        self.assertEqual(s.custos("audit", "export", check=False).returncode, 65)
 
         # A node without a copy is named, and the other logs are still shown.
         s.stop("n2")
         shutil.rmtree(s.nodes["n1"]["dir"] / "audit-copies" / "n2")
-        shown = s.custos("audit", "tail", "--site", check=False)
+        shown = s.custos("audit", "tail", check=False)
         self.assertEqual(shown.returncode, 69)
         self.assertIn("Gap in the log of n2: its log cannot be read", shown.stderr)
         self.assertIn("  n1  ", shown.stdout)
