@@ -34,7 +34,7 @@ plug_in_answer verdict_of_check(const std::vector<protocol::finding>& found,
     if (is_ignored)
       continue;
     ++counts.at(static_cast<std::size_t>(level));
-    if (worst == nullptr && level != severity::notice)
+    if (worst == nullptr && coordinator::needs_attention(one))
       worst = &one;
   }
   plug_in_answer out{0, "CUSTOS OK - nothing needs attention"};

@@ -4,6 +4,8 @@
 #include "actors/coordinator/status/site_findings.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "adapters/process/output.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/disaster/recovery_setup.hpp"
 #include "cli/earlier/unjudged_overview.hpp"
@@ -14,6 +16,7 @@
 #include "cli/terminal.hpp"
 #include "runtime/program/certificate_file.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <filesystem>
 #include <iostream>
@@ -100,9 +103,6 @@ result<void> check_site(session& s, const std::vector<std::string>& ignored) {
   const auto judged = read_judged_site(s);
   const auto verdict = judged ? verdict_of_check(*judged->site.findings, ignored)
                               : verdict_of_failure(complaint_of(judged.failure()));
-  for (const auto& code : ignored)
-    if (coordinator::finding_kind_of(code) == nullptr)
-      s.warn("--ignore: this release has no finding \"" + code + "\". Check its spelling");
   if (judged && s.options().output == "json")
     s.show(judged->answer);
   else if (s.options().output == "json")
@@ -113,27 +113,38 @@ result<void> check_site(session& s, const std::vector<std::string>& ignored) {
   return {};
 }
 
-/// Ends with exit code 1 if anything needs somebody, whatever the format.
+/// Fails with the codes of the findings that need attention, if there are any.
+result<void> require_health(const std::vector<protocol::finding>& found,
+                            const std::vector<std::string>& ignored) {
+  std::vector<std::string> codes;
+  for (const auto& one : found)
+    if (coordinator::needs_attention(one, ignored) && !std::ranges::contains(codes, one.code))
+      codes.push_back(one.code);
+  if (codes.empty())
+    return {};
+  return make_error(errc::attestation_failed,
+                    "needs attention: " + text::printable(text::joined(codes)));
+}
+
+/// Ends with exit code 1 if anything needs attention, whatever the format.
 result<void> show_status(session& s, const status_arguments& a) {
+  // This is no usage error, because a coordinator of another release may have the code.
+  for (const auto& code : a.ignored)
+    if (coordinator::finding_kind_of(code) == nullptr)
+      s.warn("--ignore: this release has no finding \"" + code + "\". Check its spelling");
   if (a.checks)
     return check_site(s, a.ignored);
   CUSTOS_TRY(const auto judged, read_judged_site(s));
   const bool is_rekeying = std::ranges::any_of(
       judged.site.trust_authority, [](const auto& one) { return one.is_rekeying == true; });
   const auto lines = status_lines(judged.site, runtime::system_clock_source()(), is_for_people(s),
-                                  is_rekeying ? rekey_status_line(s) : std::nullopt);
+                                  is_rekeying ? rekey_status_line(s) : std::nullopt, a.ignored);
   if (s.options().output == "json")
     s.show(judged.answer);
   else
     runtime::print_unfiltered(text_of_status(lines, this_terminal().colours));
   std::cout.flush();
-  std::string troubled;
-  for (const auto& line : lines)
-    if (line.needs_somebody)
-      troubled += (troubled.empty() ? "" : ", ") + line.subject;
-  if (troubled.empty())
-    return {};
-  return make_error(errc::attestation_failed, "needs attention: " + troubled);
+  return require_health(*judged.site.findings, a.ignored);
 }
 
 } // namespace
@@ -145,11 +156,11 @@ void add_status_command(command_set& commands) {
       "code 1 if anything needs attention",
       show_status);
   c->add_flag("--check", a.checks,
-              "List all findings for a monitoring system, and exit like a Nagios plug-in: 0 OK, 1 "
-              "warning, 2 critical, 3 unknown");
-  c->add_option("--ignore", a.ignored, "With --check: codes of findings that do not count")
-      ->delimiter(',')
-      ->needs("--check");
+              "Print the findings and exit like a Nagios plug-in: 0 OK, 1 warning, 2 critical, 3 "
+              "unknown");
+  c->add_option("--ignore", a.ignored,
+                "Codes of findings that are shown but do not count, such as hosts-away")
+      ->delimiter(',');
 }
 
 } // namespace custos::cli

@@ -29,8 +29,10 @@ void append(std::string& list, const std::string& item) {
 /// Collects the lines, and shows each finding exactly once.
 class status_sheet {
 public:
-  status_sheet(std::vector<protocol::finding> found, bool is_for_people)
-      : found_(std::move(found)), is_shown_(found_.size()), is_for_people_(is_for_people) {}
+  status_sheet(std::vector<protocol::finding> found, std::span<const std::string> ignored,
+               bool is_for_people)
+      : found_(std::move(found)), ignored_(ignored), is_shown_(found_.size()),
+        is_for_people_(is_for_people) {}
 
   [[nodiscard]] bool has(std::string_view code) const {
     return std::ranges::count(found_, code, &protocol::finding::code) != 0;
@@ -39,8 +41,8 @@ public:
   /// Adds a line that sums up a topic, and lets it stand for the findings that it includes.
   void add_summary(std::string_view topic, status_line line, const std::string& cluster = {}) {
     for (const auto* const one : take(topic, cluster, false)) {
-      line.needs_somebody = line.needs_somebody || one->fails_status;
-      if (line.command.empty() && form_of(*one) == status_form::in_summary)
+      line.needs_somebody = line.needs_somebody || coordinator::needs_attention(*one, ignored_);
+      if (line.command.empty())
         line.command = text::printable(one->remedy);
     }
     lines_.push_back(std::move(line));
@@ -91,10 +93,10 @@ private:
     status_line out{text::printable(one.topic),
                     pattern.empty() ? text::printable(one.message)
                                     : coordinator::filled_in(pattern, one),
-                    one.fails_status, text::printable(one.remedy)};
-    if (one.code == "server-problem") // The line of its cluster has the command and the colour.
+                    coordinator::needs_attention(one, ignored_), text::printable(one.remedy)};
+    if (one.code == "server-problem") // The line of its cluster has the command.
       return {coordinator::filled_in(is_for_people_ ? "Server {subjects}" : "Node {subjects}", one),
-              out.text};
+              out.text, out.needs_somebody};
     // The commands form a column, which a long text would push off the screen.
     if (constexpr std::size_t text_bytes_max = 70;
         out.text.size() > text_bytes_max && !out.command.empty())
@@ -103,6 +105,7 @@ private:
   }
 
   const std::vector<protocol::finding> found_;
+  const std::span<const std::string> ignored_;
   std::vector<bool> is_shown_;
   const bool is_for_people_;
   std::vector<status_line> lines_;
@@ -125,9 +128,7 @@ status_line nodes_line(const authority_overview& cluster, bool is_for_people) {
              (is_for_people ? " servers, " : " nodes, ") +
              (leader.empty() ? "NO LEADER" : leader + " leads");
   if (!troubled.empty()) {
-    // This line also stands for server-problem, whose own line only has the details.
     out.text += ": " + troubled;
-    out.needs_somebody = true;
     out.command = "custos cluster status";
   }
   return out;
@@ -285,9 +286,10 @@ status_line coordinators_line(const std::vector<protocol::listed_coordinator>& a
 } // namespace
 
 std::vector<status_line> status_lines(const protocol::overview& site, std::int64_t now,
-                                      bool is_for_people, const std::optional<status_line>& rekey) {
+                                      bool is_for_people, const std::optional<status_line>& rekey,
+                                      std::span<const std::string> ignored) {
   const auto& authorities = site.trust_authority;
-  status_sheet sheet(site.findings.value_or(coordinator::site_findings()), is_for_people);
+  status_sheet sheet(site.findings.value_or(coordinator::site_findings()), ignored, is_for_people);
   sheet.add_findings({"Coordinator"});
   for (const auto& cluster : authorities) {
     sheet.add_summary("Servers", nodes_line(cluster, is_for_people), cluster.cluster);
@@ -312,7 +314,6 @@ std::vector<status_line> status_lines(const protocol::overview& site, std::int64
               ? status_line{"New hosts", "can attest only after they have joined or were added"}
               : status_line{"Enrolment",
                             "closed: only hosts that joined or were added can attest"});
-    sheet.add_findings({"Changes"}, cluster.cluster);
   }
   if (site.certificates)
     sheet.add_summary(

@@ -66,12 +66,15 @@ struct authority_overview {
   std::optional<std::vector<lockout>> held_keys_locked;  ///< By the keys that hosts report.
   std::optional<std::vector<std::string>> rival_eras;    ///< As in cluster_report.
   std::optional<software_overview> software; ///< This is set if the site has a catalogue.
+  /// When the first key was made, or 0 if there is none. It is read only while no backup has left
+  /// the servers. With over 100 keys, it may be the time of a later one.
+  std::optional<std::int64_t> first_key;
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
                       (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
                        key_providers_unknown, locked_out, locked_out_unknown, unmatched,
                        last_stored_backup, refused_keys, is_rekeying, rekey_unknown, not_in_backup,
-                       held_keys_locked, rival_eras, software))
+                       held_keys_locked, rival_eras, software, first_key))
 
 /// In `examples`, the results of boot checks have this prefix, and states have none.
 inline constexpr std::string_view boot_examples_prefix = "boot-";

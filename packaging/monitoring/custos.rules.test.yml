@@ -143,14 +143,14 @@ tests:
           - exp_labels: {severity: critical, job: custos, code: boot-fails}
             exp_annotations:
               summary: Custos has found boot-fails
-              description: "`custos status --check` shows the details and the remedy."
+              description: "`custos status` shows the details and the remedy."
       - alertname: CustosHealthUnknown
         eval_time: 60m
         exp_alerts:
           - exp_labels: {severity: warning, job: custos, code: hosts-away}
             exp_annotations:
               summary: "Custos cannot check everything: hosts-away"
-              description: "`custos status --check` shows what is unknown."
+              description: "`custos status` shows what is unknown."
 
   # Times count from 0 here, so what was long ago is negative.
   - name: no backup for long, and nobody who attests

@@ -18,14 +18,14 @@ groups:
         for: 15m
         annotations:
           summary: "Custos has found {{ $labels.code }}"
-          description: "`custos status --check` shows the details and the remedy."
+          description: "`custos status` shows the details and the remedy."
       - alert: CustosHealthUnknown
         expr: max by (job, code) (custos_findings{severity="unknown"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "Custos cannot check everything: {{ $labels.code }}"
-          description: "`custos status --check` shows what is unknown."
+          description: "`custos status` shows what is unknown."
 
       # ---- the cluster
       - alert: CustosNodeOutOfService
@@ -116,13 +116,6 @@ groups:
         annotations:
           summary: "{{ $value }} hosts of {{ $labels.cluster }} are refused"
           description: "`custos host verdicts` shows them, and why."
-      - alert: CustosHostsInQuarantine
-        expr: max by (job) (custos_hosts_quarantined) > 0
-        for: 1d
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $value }} hosts have been in quarantine for a day"
-          description: "End it with `custos host quarantine HOST off`. Removed hosts count too."
       - alert: CustosMembersSilent
         expr: custos_members_silent > 0
         for: 10m

@@ -14,18 +14,19 @@ enum class severity : std::uint8_t { critical, warning, unknown, notice };
 std::string_view name_of_severity(severity level);
 /// Returns the severity of a finding. One that this release cannot read is unknown.
 severity severity_of(const protocol::finding& one);
+/// Returns whether the finding makes the site unhealthy: it is no notice, and its code is not in
+/// `ignored`.
+bool needs_attention(const protocol::finding& one, std::span<const std::string> ignored = {});
 
 /// How plain `custos status` shows a finding.
 enum class status_form : std::uint8_t {
   own_line,
-  in_summary,     ///< The line of its topic includes it, and shows its remedy.
-  only_mentioned, ///< The line of its topic includes it without the remedy.
+  in_summary, ///< The line of its topic includes it, and shows its remedy.
 };
 
 struct finding_kind {
   std::string_view code;
   severity level;
-  bool fails_status;
   std::string_view topic;
   status_form form;
   std::string_view sentence;  ///< A pattern for filled_in().

@@ -26,6 +26,7 @@
 #include "adapters/json/member.hpp"
 #include "messages/earlier/cause_in_words.hpp"
 #include "messages/protocol/cluster_report.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
 #include "messages/protocol/overview.hpp"
 #include "messages/protocol/service_reports.hpp"
 
@@ -144,6 +145,25 @@ async<> add_rekey(cluster_nodes nodes, authority_overview& to) {
   co_return result<void>();
 }
 
+/// Sets `first_key` from the first page of the register, unless no node answers.
+async<> add_first_key(cluster_nodes nodes, authority_overview& to) {
+  http::call get("GET", keyprovider::register_path + text_of(keyprovider::register_query()));
+  const auto outcomes = co_await nodes.ask_all(std::move(get));
+  for (const auto& outcome : outcomes) {
+    const auto page = answered_document<keyprovider::register_page>(outcome);
+    if (!page)
+      continue;
+    auto first = to.first_key.value_or(0);
+    for (const auto& one : page->entries)
+      // A key from before the register has no time of creation.
+      for (const auto at_ms : {one.entry.made_ms, one.entry.named_ms, one.entry.seen_ms})
+        if (at_ms > 0 && (first == 0 || at_ms / 1000 < first))
+          first = at_ms / 1000;
+    to.first_key = first;
+  }
+  co_return result<void>();
+}
+
 /// A node that does not answer may be elsewhere by now: others tell where. Found for the next call.
 later<void> look_for_nodes(const rooms& in, std::string cluster) {
   co_await in.authorities.look_at(nullptr, cluster);
@@ -186,6 +206,9 @@ later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_s
     parts.push_back(add_rekey(*nodes, out));
   if (may.has(p::read_trusted_hosts))
     parts.push_back(add_software(*nodes, asked_at, out));
+  if (const auto recovery = in.known->recovery();
+      !recovery.public_key.empty() && recovery.last_copy == 0)
+    parts.push_back(add_first_key(*nodes, out));
   co_await together(std::move(parts));
   co_return protocol::encode(out);
 }

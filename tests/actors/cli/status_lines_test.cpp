@@ -43,10 +43,10 @@ const std::string good_cluster = R"({"cluster": "demo", "leader": "n1", "last_ba
 
 TEST(status_lines, of_a_good_morning_need_nobody) {
   const auto all = R"({"trust_authority": [)" + good_cluster +
-                   R"(], "trusted": [{"cluster": "fleet", "hosts": {"attested": 26, "away": 1}}],
+                   R"(], "trusted": [{"cluster": "fleet", "hosts": {"attested": 26}}],
                         "certificates": [{"kind": "node", "name": "n1", "ends": 1781965200}]})";
   EXPECT_EQ(shown(all), "Cluster demo   2 of 2 nodes, n1 leads\n"
-                        "Hosts          26 attested, 1 away\n"
+                        "Hosts          26 attested\n"
                         "Key providers  disk ok, hr ok\n"
                         "Certificates   ok; the first ends in 5 months (n1)\n"
                         "Last backup    12 days ago\n");
@@ -66,7 +66,8 @@ TEST(status_lines, promise_no_next_boot_while_the_access_to_keys_is_in_doubt) {
 }
 
 TEST(status_lines, a_site_that_no_host_reaches_needs_somebody) {
-  EXPECT_EQ(troubled(R"({"trusted": [{"cluster": "fleet", "hosts": {"away": 2}}]})"),
+  EXPECT_EQ(troubled(R"({"trust_authority": [)" + good_cluster +
+                     R"(], "trusted": [{"cluster": "fleet", "hosts": {"away": 2}}]})"),
             std::vector<std::string>{"Hosts"});
 }
 
@@ -83,11 +84,11 @@ TEST(status_lines, say_in_capitals_what_needs_somebody_and_what_to_do) {
             "Hosts          26 attested, 3 REFUSED, 1 quarantined  custos host list --refused\n"
             "Key providers  hr FAILS (kms1: refused)               custos provider status hr\n"
             "Certificates   hr at its key server ends TOMORROW     custos provider csr hr\n"
-            "Last backup    unknown\n");
-  EXPECT_EQ(troubled(all).size(), 4U);
+            "Last backup    unknown                                custos cluster status\n");
+  EXPECT_EQ(troubled(all).size(), 5U);
 }
 
-TEST(status_lines, advice_and_makers_dates_need_nobody) {
+TEST(status_lines, a_low_disk_needs_somebody_but_makers_dates_do_not) {
   const auto* const all = R"({"trust_authority": [{"cluster": "demo", "leader": "n1",
       "last_backup": 1765411200, "nodes": [{"node": "n1", "answers": true, "disk_free_percent": 9}]}],
     "certificates": [{"kind": "tpm-ca", "name": "maker", "ends": 1766541600},
@@ -96,7 +97,7 @@ TEST(status_lines, advice_and_makers_dates_need_nobody) {
                         "Disk space    n1 has only 9 % free  custos audit archive\n"
                         "Certificates  ok; none expires\n"
                         "Last backup   12 days ago\n");
-  EXPECT_TRUE(troubled(all).empty());
+  EXPECT_EQ(troubled(all), std::vector<std::string>{"Disk space"});
 }
 
 TEST(status_lines, of_a_new_cluster_say_how_to_go_on) {
@@ -120,7 +121,8 @@ TEST(status_lines, claim_that_there_is_nothing_only_if_everyone_was_asked) {
 }
 
 TEST(status_lines, survive_answers_of_another_form) {
-  EXPECT_TRUE(troubled(R"({"trust_authority": 1, "trusted": [7]})").empty());
+  EXPECT_EQ(troubled(R"({"trust_authority": 1, "trusted": [7]})"),
+            std::vector<std::string>{"Site"});
   EXPECT_EQ(troubled(R"({"trust_authority": [{"nodes": "x"}]})").size(), 2U);
 }
 
@@ -128,7 +130,8 @@ TEST(status_lines, show_what_an_overview_leaves_out) {
   const std::string overview = R"({"without_coordinator": true, "omits_certificates": true,
     "missing_verdicts": ["n3: no answer"],
     "certificates": [{"kind": "host", "name": "a", "ends": 1}, {"kind": "host", "ends": 2}]})";
-  EXPECT_EQ(troubled(overview), (std::vector<std::string>{"Coordinator", "Certificates"}));
+  EXPECT_EQ(troubled(overview),
+            (std::vector<std::string>{"Coordinator", "Verdicts", "Certificates", "Site"}));
   EXPECT_NE(shown(overview).find("not counted: n3: no answer"), std::string::npos);
   EXPECT_NE(shown(overview).find("and at least 1 MORE"), std::string::npos);
 }
@@ -139,8 +142,10 @@ TEST(status_lines, show_every_kind_of_finding_and_fail_as_it_demands) {
     site.findings = {coordinator::completed_finding({.code = std::string(kind.code)})};
     const auto lines = status_lines(site, now);
     ASSERT_EQ(lines.size(), 1U) << kind.code;
-    // The line of its cluster stands for a server's problem.
-    EXPECT_EQ(lines[0].needs_somebody, kind.fails_status && kind.code != "server-problem");
+    EXPECT_EQ(lines[0].needs_somebody, kind.level != coordinator::severity::notice) << kind.code;
+    EXPECT_EQ(site.findings->front().fails_status, lines[0].needs_somebody) << kind.code;
+    const std::vector ignored{std::string(kind.code)};
+    EXPECT_FALSE(status_lines(site, now, false, {}, ignored).at(0).needs_somebody) << kind.code;
     const auto verdict = verdict_of_check(*site.findings, {});
     EXPECT_EQ(verdict.exit_code == 0, kind.level == coordinator::severity::notice) << kind.code;
     EXPECT_NE(verdict.text.find(" " + std::string(kind.code) + ": "), std::string::npos);

@@ -19,11 +19,21 @@ def codes_in(done):
     return set(re.findall(r"^(?:critical|warning|unknown) ([a-z-]+): ", done.stdout, re.MULTILINE))
 
 
+def codes_named_by(done):
+    """Returns the codes with which plain `status` has failed."""
+    return set(re.findall(r"[a-z-]+", done.stderr.partition("needs attention: ")[2]))
+
+
 class Findings(BoundSiteTest):
 
     def wait_check(self, exit_code, *codes, options=""):
-        return self.wait_result(LAPTOP, f"custos status --check {options}",
-                                lambda done: (done.returncode, codes_in(done)) == (exit_code, set(codes)))
+        """Waits until both forms of `status` give this verdict, and returns the result of --check."""
+        checked = self.wait_result(LAPTOP, f"custos status --check {options}",
+                                   lambda done: (done.returncode, codes_in(done)) == (exit_code, set(codes)))
+        if exit_code == 0 or codes:
+            self.wait_result(LAPTOP, f"custos status {options}", lambda done: (
+                done.returncode == min(exit_code, 1) and codes_named_by(done) == set(codes)))
+        return checked
 
     def test_only_a_stored_backup_counts_and_every_view_shows_a_failed_night(self):
         self.set_up_new_site()
@@ -43,12 +53,13 @@ class Findings(BoundSiteTest):
 
         expected = {"night-failed", "night-incomplete"}
         self.assertIn("The automatic backup on n1 failed", self.wait_check(WARNING, *expected).stdout)
-        self.assertIn("backup-hook: it failed", self.run_on(LAPTOP, "custos status").stdout)
+        self.assertIn("backup-hook: it failed", self.run_on(LAPTOP, "custos status", check=False).stdout)
         self.assertEqual({one["code"] for one in self.report()["findings"] if one["severity"] != "notice"},
                          expected)
         exported = r'^custos_findings\{code="([a-z-]+)",severity="(?:critical|warning|unknown)"\} [1-9]'
         self.wait_result("n1", METRICS,
                          lambda done: set(re.findall(exported, done.stdout, re.MULTILINE)) == expected)
+        self.wait_check(WARNING, "night-failed", options="--ignore night-incomplete")
         self.wait_check(0, options="--ignore night-failed,night-incomplete")
 
         self.run_on("n2", "rm /etc/custos/backup-hook; custos backup daily")
@@ -70,6 +81,16 @@ class Findings(BoundSiteTest):
         self.site.set_year(0)
         self.site.systemctl("stop", SERVERS)
         self.assertTrue(self.wait_check(UNKNOWN).stdout.startswith("CUSTOS UNKNOWN - "))
+
+    def test_backups_must_leave_the_servers_within_a_day_of_the_first_key(self):
+        self.set_up_new_site()
+        self.assertIn("notice backup-not-copied-yet: ", self.wait_check(0).stdout)
+        self.site.set_year(25 / 24 / 365)
+        self.wait_success(HOST, "custos-host attest")
+        self.wait_check(WARNING, "backup-not-copied")
+        self.run_on("n1", "printf '#!/bin/sh\\n' > /etc/custos/backup-hook; "
+                          "chmod +x /etc/custos/backup-hook; custos backup daily")
+        self.assertNotIn("backup-not-copied", self.wait_check(0).stdout)
 
     def test_a_key_that_a_restored_site_refuses_is_found_until_it_opens_again(self):
         self.set_up_new_site()
