@@ -174,7 +174,7 @@ result<std::vector<audit::logged_change>> read_later_changes(const std::vector<s
   }
   if (!places.empty() && !found.has_nodes)
     warn("--audit has no change that a node has recorded, so quarantines and revocations cannot be "
-         "repeated. Add the nodes' logs, or the output of `custos audit export --site`.");
+         "repeated. Add the nodes' logs, or the output of `custos audit export`.");
   auto out = missing_changes(std::move(found.changes), after, backed_up, accounts);
   std::set<std::string> tasks_at_nodes;
   for (const auto& change : out)

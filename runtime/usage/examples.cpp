@@ -15,7 +15,8 @@ constexpr std::string_view all_examples = R"(
 # custos status
   custos status
   custos status --json
-  custos status --check --ignore hosts-away
+  custos status --ignore hosts-away
+  custos status --check
 # custos cluster
   custos cluster init --name prod --node-name n1 --addresses n1.example.org
   custos cluster token --node https://n1.example.org --out n2.token
@@ -520,11 +521,11 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
   custos audit tail --all-nodes --follow
   custos audit verify --node https://n1.example.org
 # custos audit tail
-  custos audit tail --site --actor web-1
+  custos audit tail --actor web-1
   custos audit tail --all-nodes --follow
   custos audit tail --node https://n1.example.org --action 'key.*' --lines 50
 # custos audit verify
-  custos audit verify --site
+  custos audit verify
   custos audit verify --log n2
   custos audit verify /srv/audit/n1 /var/lib/custos-node/audit --trust ca.pem
   custos audit verify --node https://n1.example.org --save-checkpoint n1.jws
@@ -532,7 +533,7 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
 # custos audit archive
   custos audit archive /var/lib/custos-node/audit --to /srv/audit/n1
 # custos audit export
-  custos audit export --site --since 2026-01-01 --until 2026-02-01 > january.jsonl
+  custos audit export --since 2026-01-01 --until 2026-02-01 > january.jsonl
   custos audit export --since 2026-01-01 --until 2026-02-01 --format csv > january.csv
 # custos audit changes
   custos audit changes

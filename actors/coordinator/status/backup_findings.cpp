@@ -75,6 +75,27 @@ std::vector<protocol::backup_night> last_nights(const protocol::overview& site) 
   return out;
 }
 
+/// Returns the code of the finding about copies off the servers, or null if there is none.
+const char* copy_code_of(const protocol::overview& site, std::int64_t now) {
+  constexpr std::int64_t first_copy_s_max = 24L * 3600;
+  const auto& daily = *site.daily_backups;
+  if (!daily.last_copy)
+    return nullptr;
+  // A night that has failed has a finding of its own.
+  const auto has_stayed = [&daily](const protocol::backup_night& night) {
+    return night.is_stored && night.problem.empty() && !night.is_hook_running &&
+           night.at - *daily.last_copy > night_age_s_max;
+  };
+  if (daily.last_copy != 0)
+    return std::ranges::any_of(daily.nights, has_stayed) ? "backup-not-copied" : nullptr;
+  const auto is_new = [now](const protocol::authority_overview& cluster) {
+    return cluster.first_key &&
+           (cluster.first_key == 0 || now - *cluster.first_key <= first_copy_s_max);
+  };
+  return std::ranges::all_of(site.trust_authority, is_new) ? "backup-not-copied-yet"
+                                                           : "backup-not-copied";
+}
+
 } // namespace
 
 void judge_backups(const protocol::overview& site, std::int64_t now, site_findings& out) {
@@ -107,9 +128,9 @@ void judge_backups(const protocol::overview& site, std::int64_t now, site_findin
   }
   for (const auto& night : last_nights(site))
     judge_night(night, now, out);
-  if (daily->last_copy == 0)
+  if (const auto* const code = copy_code_of(site, now))
     out.push_back(
-        {.code = "backup-not-copied",
+        {.code = code,
          .remedy = daily->destination ? "custos backup daily" : "custos backup destination set"});
   if (daily->secret_on_removed)
     out.push_back({.code = "secret-on-removed-server",
