@@ -7,7 +7,7 @@
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
-#include "cli/disaster/recovery_setup.hpp"
+#include "cli/earlier/stored_secrets.hpp"
 #include "cli/earlier/unjudged_overview.hpp"
 #include "cli/readable.hpp"
 #include "cli/rekey/rekey_command.hpp"

@@ -117,9 +117,9 @@ inline const std::vector<example> examples{
     {{"daily-backups-off"}, [](auto& s, auto& c) { s.daily_backups->are_on = false; c.last_backup = now - 3 * day; }},
     {{"key-list-open"}, [](auto& s, auto&) { s.key_lists.emplace().push_back({"prod", false}); }},
     {{"stray-coordinator-key"}, [](auto& s, auto&) { s.key_lists.emplace().push_back({"prod", true, {{"n4", "custos admin remove coordinator --key-id 0123456789ab"}}}); }},
-    {{"secret-on-removed-server"}, [](auto& s, auto&) { s.daily_backups->secret_on_removed = codes{"n4"}; }},
+    {{"secret-on-server"}, [](auto& s, auto&) { s.daily_backups->secret_on_removed = codes{"n4"}; }},
     {{"secret-on-server"}, [](auto& s, auto&) { s.daily_backups->secret_on = {"n1"}; }},
-    {{"former-secret-on-server"}, [](auto& s, auto&) { s.daily_backups->former_secret_on = codes{"n1"}; }},
+    {{"secret-on-server"}, [](auto& s, auto&) { s.daily_backups->former_secret_on = codes{"n1"}; }},
     {{"rehearsal-failed"}, [](auto& s, auto&) { s.daily_backups->last_rehearsal = protocol::backup_rehearsal{.at = now, .failed = 2}; }},
     {{}, [](auto& s, auto&) { s.daily_backups->last_rehearsal = protocol::backup_rehearsal{.at = now, .has_passed = true}; }},
 };

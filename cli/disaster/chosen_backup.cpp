@@ -383,6 +383,7 @@ result<chosen_backup> choose_backup(const backup_place& place, const opener_argu
                place.destination ? *place.destination : place.store.destination_at(place.given));
     return choose_in_store(destination, with, wants_coordinator);
   }
+  CUSTOS_CHECK(place.store.check_none_given());
   if (std::error_code unreadable; std::filesystem::is_directory(place.given, unreadable)) {
     folder_search search(place.given, place.given, with);
     auto chosen = search.choose(wants_coordinator);

@@ -49,6 +49,7 @@ constexpr std::string_view all_examples = R"(
   custos cluster rotate-data-key --node https://n1.example.org
 # custos cluster rekey
   custos cluster rekey
+  custos cluster rekey --secret-file new-secret
   custos cluster rekey --show
   custos cluster rekey --finish
 # custos cluster remove
@@ -82,6 +83,7 @@ constexpr std::string_view all_examples = R"(
   custos recover
 # custos backup enable
   custos backup enable
+  custos backup enable --replace --secret-file new-secret
 # custos backup daily
   custos backup daily --keep 30
 # custos backup watch
@@ -554,6 +556,7 @@ Needs no TPM, no root access and no configuration, and removes all its files at 
 # custos init
 Run it as root on the first server. Repeat it after a failure, or to get new tokens.
   custos init prod
+  custos --json init prod --secret-file -
   custos init prod --address 192.0.2.10 --node-key file
 # custos join
   custos join TOKEN

@@ -176,14 +176,8 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
     {"stray-coordinator-key", severity::warning, "Access", own,
      "A key on {subjects} has the rights of a coordinator, but no coordinator uses it."},
     {"daily-backups-off", severity::notice, "Daily backups", own, "Daily backups are off.", "off"},
-    {"secret-on-removed-server", severity::warning, "Backup secret", own,
-     "The secret that opens all backups was on {subjects}, which has left the site."},
     {"secret-on-server", severity::warning, "Backup secret", own,
      "A secret that opens backups is or was stored on {subjects}. {detail}"},
-    {"former-secret-on-server", severity::notice, "Backup secret", own,
-     "A secret that opens earlier backups is stored on {subjects}. Move "
-     "/root/.config/custos/backup-passphrase* to a safe place.",
-     "move the secret of earlier backups, /root/.config/custos/backup-passphrase*, off {detail}"},
 });
 
 std::string named_subjects(const protocol::finding& one) {
