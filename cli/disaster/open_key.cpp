@@ -41,6 +41,11 @@ result<rewrap_item> key_in_luks_header(std::string_view text) {
                                      "passphrase or the recovery key");
 }
 
+error needless_context() {
+  return field_error(errc::invalid_argument, "--context",
+                     "a volume stores the context of its key. Leave this option out");
+}
+
 result<rewrap_item> read_key_to_open(const open_key_arguments& a) {
   bytes start(luks2_headers_bytes_max);
   const auto file = files::open_file(a.from);
@@ -49,7 +54,7 @@ result<rewrap_item> read_key_to_open(const open_key_arguments& a) {
     return field_error(errc::not_found, a.from, "it cannot be read. A device needs root");
   start.resize(*size);
   if (const auto metadata = luks2_metadata_in(start))
-    return key_in_luks_header(*metadata);
+    return a.context.empty() ? key_in_luks_header(*metadata) : needless_context();
   if (!as_text(start).starts_with(keyprovider::ciphertext_magic))
     return field_error(errc::malformed, a.from, "expected a LUKS2 volume or a ciphertext file");
   rewrap_item out{std::move(start), to_bytes(a.context)};
@@ -63,6 +68,8 @@ result<rewrap_item> read_key_to_open(const open_key_arguments& a) {
 
 /// Returns the key that opens the dataset. After an interrupted change, its property has several.
 result<crypto::secret_bytes> open_dataset_key(const open_key_arguments& a) {
+  if (!a.context.empty())
+    return needless_context();
   CUSTOS_TRY(const auto value, zfs::own_property(a.from, protocol::dataset_property));
   CUSTOS_TRY(const auto keys, protocol::read_dataset_binding(value));
   auto why = make_error(errc::not_found, a.from + " has no property " + protocol::dataset_property +

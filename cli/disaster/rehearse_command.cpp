@@ -1,6 +1,7 @@
 // custos backup rehearse: does all of a restore that changes nothing, and opens every registered
 // key.
 
+#include "adapters/process/exit_codes.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/disaster/backup_plan.hpp"
 #include "cli/disaster/chosen_backup.hpp"
@@ -121,6 +122,8 @@ void report_rehearsal(const session& s, const protocol::backup_rehearsal& outcom
 }
 
 result<boost::json::value> try_backup(session& s, const rehearsal_arguments& a) {
+  if (a.backup.given.empty())
+    CUSTOS_CHECK(a.backup.store.check_none_given());
   CUSTOS_TRY(const auto place, a.backup.given.empty() ? place_of_site(s) : a.backup);
   auto with = a.with;
   CUSTOS_CHECK(with.take_passphrase());
@@ -153,7 +156,9 @@ result<boost::json::value> try_backup(session& s, const rehearsal_arguments& a) 
 
 result<boost::json::value> rehearse_restore(session& s, const rehearsal_arguments& a) {
   auto tried = try_backup(s, a);
-  if (!tried)
+  // A wrong command line says nothing about the backup.
+  if (!tried && tried.failure().field != "BACKUP" &&
+      exit_code_of(tried.failure(), false) != runtime::exit_usage)
     report_rehearsal(
         s, {.problem = text::printable(tried.failure().message, protocol::night_problem_bytes_max)},
         "");

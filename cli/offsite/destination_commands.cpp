@@ -36,7 +36,6 @@ result<boost::json::value> show_destination(session& s) {
 
 result<boost::json::value> set_destination(session& s, const destination_arguments& a) {
   CUSTOS_TRY(const auto place, a.store.destination_at(a.url));
-  CUSTOS_CHECK(protocol::check_destination(place));
   CUSTOS_TRY(const auto recovery_key, read_recovery_key(s));
   if (!recovery_key)
     return make_error(errc::invalid_argument,

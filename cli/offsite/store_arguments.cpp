@@ -47,6 +47,16 @@ void store_arguments::add_to(CLI::App* command) {
   command->add_option("--region", region, "For s3://, the region of the bucket");
 }
 
+result<void> store_arguments::check_none_given() const {
+  for (const auto& [option, value] :
+       {std::pair("--credentials", &credentials), std::pair("--known-hosts", &known_hosts),
+        std::pair("--endpoint", &endpoint), std::pair("--region", &region)})
+    if (!value->empty())
+      return field_error(errc::invalid_argument, option,
+                         "this option is only for a URL that begins with sftp:// or s3://");
+  return {};
+}
+
 result<protocol::backup_destination> store_arguments::destination_at(const std::string& url) const {
   CUSTOS_TRY(const auto address, protocol::parse_store_url(url));
   if (credentials.empty())
@@ -60,6 +70,7 @@ result<protocol::backup_destination> store_arguments::destination_at(const std::
   CUSTOS_TRY(const auto text, files::read_text_file(credentials, store_file_bytes_max));
   if (!address.is_sftp) {
     CUSTOS_CHECK(read_s3_key(credentials, text, out));
+    CUSTOS_CHECK(protocol::check_destination(out));
     return out;
   }
   if (text.find("PRIVATE KEY-----") == std::string::npos)
@@ -69,6 +80,7 @@ result<protocol::backup_destination> store_arguments::destination_at(const std::
   if (!known_hosts.empty()) {
     CUSTOS_TRY(out.known_hosts, files::read_text_file(known_hosts, store_file_bytes_max));
   }
+  CUSTOS_CHECK(protocol::check_destination(out));
   return out;
 }
 

@@ -13,7 +13,10 @@ struct store_arguments {
   std::string known_hosts;
 
   void add_to(CLI::App* command);
-  /// Reads the files. Fails if the URL is wrong, or the credentials do not fit its kind.
+  /// Fails if an option is given, for a command that names no URL.
+  [[nodiscard]] result<void> check_none_given() const;
+  /// Reads the files. Fails if the URL is wrong, if the credentials do not fit its kind, or if the
+  /// keys of an SSH server are missing.
   [[nodiscard]] result<protocol::backup_destination> destination_at(const std::string& url) const;
 };
 

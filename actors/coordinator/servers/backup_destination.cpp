@@ -25,10 +25,14 @@ async<> set_destination(const rooms& in, call& c, protocol::backup_destination p
   if (!in.seals.can_seal())
     co_return make_error(errc::unsupported, "this coordinator has no key to seal credentials with");
   const crypto::wiped_text document = boost::json::serialize(protocol::encode(place));
+  if (const auto stored =
+          in.seals.open(destination_seal_name, in.known->recovery().sealed_destination);
+      stored && crypto::equal(stored->reveal_secret(), as_bytes(document.view())))
+    co_return result<void>();
   CUSTOS_CO_TRY(const auto sealed, in.seals.seal(destination_seal_name, as_bytes(document.view())));
   co_return in.known->change_recovery([&](recovery_setting& setting) {
-    if (std::exchange(setting.sealed_destination, sealed) != sealed)
-      setting.last_copy = 0;
+    setting.sealed_destination = sealed;
+    setting.last_copy = 0;
     setting.destination = place.url;
   });
 }
@@ -36,7 +40,7 @@ async<> set_destination(const rooms& in, call& c, protocol::backup_destination p
 async<> remove_destination(const rooms& in, call& c) {
   const auto before = in.known->recovery().destination;
   if (before.empty())
-    co_return make_error(errc::not_found, "the site has no destination for backups");
+    co_return result<void>();
   c.note_change("url", boost::json::string(before), nullptr);
   co_return in.known->change_recovery([](recovery_setting& setting) {
     setting.destination.clear();
