@@ -97,6 +97,14 @@ crypto::key recovery_key_if_known(const session& s) {
   return key ? *key : crypto::key();
 }
 
+result<crypto::key> needed_recovery_key(const session& s) {
+  if (s.options().coordinator.empty())
+    return no_way_to_open_backup();
+  session coordinator(s.options());
+  auto key = read_recovery_key(coordinator);
+  return key && !*key ? no_way_to_open_backup() : key;
+}
+
 /// This machine never sees the content.
 result<backup::header> save_unopened(session& s, const backup_source& from,
                                      const backup_request& a) {
@@ -132,6 +140,12 @@ result<std::vector<backup::addressee>> addressees_of_passphrase(const std::strin
   return out;
 }
 
+error no_way_to_open_backup() {
+  return field_error(errc::invalid_argument, "--passphrase-file",
+                     "no recovery secret of the site is known, so nothing would open the backup. "
+                     "Add this option or --recipient, or run `custos backup enable`");
+}
+
 result<bj::object> create_backup(session& s, const backup_request& a) {
   if (a.node.empty() != a.from_coordinator)
     return field_error(errc::invalid_argument, "--node",
@@ -140,16 +154,21 @@ result<bj::object> create_backup(session& s, const backup_request& a) {
     return field_error(errc::invalid_argument, "--out", "expected the file for the backup");
   if (a.local && a.from_coordinator)
     return field_error(errc::invalid_argument, "--local", "expected only with --node");
-  if (a.passphrase_file.empty() == a.recipient.empty())
+  if (!a.passphrase_file.empty() && !a.recipient.empty())
     return field_error(errc::invalid_argument, "--passphrase-file",
                        "expected either --passphrase-file or --recipient");
   CUSTOS_CHECK(files::check_new_output(a.out));
   backup_source from{a.node, a.from_coordinator ? coordinator_backup_path : cluster_backup_path,
                      a.local};
-  const auto site_key = recovery_key_if_known(s);
+  const bool needs_site_key = a.passphrase_file.empty() && a.recipient.empty();
+  CUSTOS_TRY(const auto site_key,
+             needs_site_key ? needed_recovery_key(s) : recovery_key_if_known(s));
   backup::header head;
   if (a.recipient.empty()) {
-    CUSTOS_TRY(auto to, addressees_of_passphrase(a.passphrase_file));
+    std::vector<backup::addressee> to;
+    if (!needs_site_key) {
+      CUSTOS_TRY(to, addressees_of_passphrase(a.passphrase_file));
+    }
     if (site_key)
       to.emplace_back(site_key);
     CUSTOS_TRY(const auto saved, save_backup(s, from, to, a.out));

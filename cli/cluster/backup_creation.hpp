@@ -15,6 +15,8 @@ struct backup_request {
   std::string out;
   std::string passphrase_file;
   std::string recipient;
+  /// This takes the place of `passphrase_file` once that has been read, as a pipe can be only once.
+  std::vector<backup::addressee> passphrases = {};
 };
 
 /// Writes the backup to `a.out` and returns its summary. It must be the first call of the session.
@@ -37,6 +39,9 @@ struct backup_source {
 result<opened_backup> save_backup(session& s, const backup_source& from,
                                   const std::vector<backup::addressee>& to,
                                   const std::string& file);
+
+/// Returns the error for a backup that nothing would open.
+error no_way_to_open_backup();
 
 /// Returns the addressees for a passphrase file. If the passphrase has blank space around it, the
 /// same passphrase without that is among them.

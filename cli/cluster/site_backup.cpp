@@ -3,11 +3,9 @@
 #include "adapters/files/files.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/cluster/listings.hpp"
-#include "cli/cluster/stored_passphrase.hpp"
 #include "cli/commands.hpp"
 #include "cli/disaster/recovery_setup.hpp"
 #include "cli/providers/native_confirmation.hpp"
-#include "cli/setup/local_server.hpp"
 #include "cli/warn.hpp"
 
 #include <boost/json.hpp>
@@ -59,28 +57,14 @@ result<void> back_up_for_recipient(session& s, const backup_request& wanted,
   return {};
 }
 
-/// Returns who can open a backup of the site, and adds the name of a passphrase file to `shown`.
-result<std::vector<backup::addressee>> site_addressees(session& s, std::string file,
-                                                       bj::object& shown) {
+/// Returns who can open a backup of the site that has no recipient.
+result<std::vector<backup::addressee>> site_addressees(session& s, const backup_request& wanted) {
   CUSTOS_TRY(const auto site_key, read_recovery_key(s));
-  // A script may expect the file. A person has the recovery secret.
-  if (file.empty() && (!site_key || !shows_secrets(s) || has_default_passphrase())) {
-    // Another secret under the name of the recovery secret could overwrite that in the safe.
-    const bool has_moved = site_key && is_root_on_server() && !has_default_passphrase();
-    CUSTOS_TRY(file,
-               passphrase_file_named(has_moved ? manual_passphrase_name : backup_passphrase_name));
-    // Elsewhere, the file has always been a passphrase of its own.
-    if (is_root_on_server() && is_default_passphrase_outdated(site_key))
-      s.warn(file + " is not the site's recovery secret, but opens this backup too. If it may be "
-                    "stolen, move it away, delete this backup and make another");
-  }
-  std::vector<backup::addressee> out;
-  if (!file.empty()) {
-    shown["passphrase_file"] = file;
-    CUSTOS_TRY(out, addressees_of_passphrase(file));
-  }
+  auto out = wanted.passphrases;
   if (site_key)
     out.emplace_back(site_key);
+  if (out.empty())
+    return no_way_to_open_backup();
   return out;
 }
 
@@ -113,18 +97,34 @@ std::string backup_time_stamp() {
   return out;
 }
 
-result<bj::object> write_site_backup(session& s, const backup_request& wanted) {
-  CUSTOS_CHECK(s.without_task());
+result<backup_request> checked_site_backup(backup_request wanted) {
   if (wanted.out.ends_with(".custos-backup"))
     return field_error(errc::invalid_argument, "--out",
                        wanted.out + " is the name of a single backup. Add --node or "
                                     "--from-coordinator, or name a folder for both");
+  if (!wanted.passphrase_file.empty() && !wanted.recipient.empty())
+    return field_error(errc::invalid_argument, "--passphrase-file",
+                       "expected either --passphrase-file or --recipient");
+  if (!wanted.passphrase_file.empty() && wanted.passphrases.empty()) {
+    CUSTOS_TRY(wanted.passphrases, addressees_of_passphrase(wanted.passphrase_file));
+  }
+  return wanted;
+}
+
+result<bj::object> write_site_backup(session& s, const backup_request& given) {
+  CUSTOS_CHECK(s.without_task());
+  CUSTOS_TRY(const auto wanted, checked_site_backup(given));
   CUSTOS_CHECK(s.cluster(cluster_kind::trust_authority)); // No file is made without a server.
+  std::vector<backup::addressee> to;
+  if (wanted.recipient.empty()) {
+    CUSTOS_TRY(to, site_addressees(s, wanted));
+  }
   CUSTOS_TRY(const auto stem, new_backup_stem(wanted.out));
   bj::object out{{"cluster", stem + cluster_backup_ending},
                  {"coordinator", stem + coordinator_backup_ending}};
   if (wanted.recipient.empty()) {
-    CUSTOS_TRY(const auto to, site_addressees(s, wanted.passphrase_file, out));
+    if (!wanted.passphrase_file.empty())
+      out["passphrase_file"] = wanted.passphrase_file;
     CUSTOS_TRY(out["confirmed_providers"], back_up_and_confirm(s, to, stem));
   } else {
     CUSTOS_CHECK(back_up_for_recipient(s, wanted, stem));

@@ -1,13 +1,15 @@
 #include "cli/rekey/rekey_command.hpp"
 
 #include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/cluster/node_names.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/confirm.hpp"
-#include "cli/disaster/recovery_setup.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/rekey/key_switch.hpp"
+#include "cli/rekey/rekey_secret.hpp"
 #include "cli/setup/context.hpp"
 #include "cli/warn.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
@@ -26,7 +28,7 @@ struct rekey_arguments {
   bool shows = false;
   bool finishes = false;
   bool now = false;
-  bool yes = false;
+  secret_arguments secret;
   backup_request backup;
 };
 
@@ -58,6 +60,22 @@ void show_rekey_progress(const session& s, const protocol::rekey_progress& progr
     s.show(bj::value("  " + one.kind + " " + one.name + ": " + one.problem));
 }
 
+/// A failure names the keys that are gone already.
+result<void> delete_old_primary_keys(session& s, const protocol::rekey_state& state, bool at_once) {
+  std::vector<std::string> deleted;
+  for (const auto& provider : state.providers)
+    for (const auto& key : provider.old_keys) {
+      auto done = s.ask("DELETE",
+                        below(own_providers(s), "/" + segment(provider.name) + "/primary-keys/" +
+                                                    segment(key) + (at_once ? "?force=true" : "")));
+      if (!done && !deleted.empty())
+        done.failure().message += ". These old keys are deleted: " + text::joined(deleted);
+      CUSTOS_CHECK(done);
+      deleted.push_back(key + " of " + provider.name);
+    }
+  return {};
+}
+
 result<void> finish_rekey(session& s, const rekey_arguments& a) {
   CUSTOS_TRY(auto progress, read_rekey_progress(s));
   if (!progress.left.empty()) {
@@ -71,12 +89,9 @@ result<void> finish_rekey(session& s, const rekey_arguments& a) {
         s,
         "This deletes the old primary keys. Older copies of ciphertexts and headers, as in backups "
         "of hosts, then open only with an earlier backup of the site."));
+    s.remarks().has_consent = true;
     CUSTOS_TRY(const auto state, read_nodes_rekey(s));
-    for (const auto& provider : state.providers)
-      for (const auto& key : provider.old_keys)
-        CUSTOS_CHECK(s.ask("DELETE", below(own_providers(s), "/" + segment(provider.name) +
-                                                                 "/primary-keys/" + segment(key) +
-                                                                 (a.now ? "?force=true" : ""))));
+    CUSTOS_CHECK(delete_old_primary_keys(s, state, a.now));
     CUSTOS_TRY(const auto node, chosen_node(s, ""));
     const auto post = [&] {
       return s.ask_node(node, "POST", protocol::rekey_finish_path, bj::object());
@@ -88,14 +103,23 @@ result<void> finish_rekey(session& s, const rekey_arguments& a) {
   return {};
 }
 
+/// Asks for consent to `effect` and to a new recovery secret if one is due, and installs that.
+/// Returns whether the secret was the command's JSON answer.
+result<bool> agree_and_replace_secret(session& s, const rekey_arguments& a, std::string effect) {
+  CUSTOS_TRY(const auto planned, plan_rekey_secret(s, a.secret, !a.backup.passphrase_file.empty()));
+  if (planned)
+    effect += (effect.empty() ? "" : " ") + planned->effect;
+  if (!effect.empty())
+    CUSTOS_CHECK(require_consent(s, effect));
+  s.remarks().has_consent = true; // That was the question for all steps of the rekey.
+  if (!planned)
+    return false;
+  CUSTOS_CHECK(replace_rekey_secret(s, *planned));
+  return planned->secret.is_in_answer(s);
+}
+
 /// Switches the servers to new keys, and installs the new login.
-result<void> begin_rekey(session& s) {
-  CUSTOS_CHECK(check_servers_for_rekey(s));
-  CUSTOS_CHECK(require_consent(
-      s, "This replaces the site's keys. All other logins and all tokens stop "
-         "working, and hosts with a bound root disk need a new initramfs. Passwords "
-         "and second factors keep working until you replace them."));
-  CUSTOS_CHECK(replace_exposed_secret(s));
+result<void> switch_site(session& s) {
   const auto switched = switch_keys(s);
   // The answer can be lost although the rekey was committed.
   const auto install = [&]() -> result<void> {
@@ -136,7 +160,7 @@ result<void> back_up_after_rekey(session& s, const backup_request& backup) {
 }
 
 /// Does whatever remains of the steps after the switch.
-result<void> continue_rekey(session& s, const backup_request& backup) {
+result<protocol::rekey_progress> continue_rekey(session& s, const backup_request& backup) {
   CUSTOS_TRY(const auto state, read_nodes_rekey(s));
   CUSTOS_CHECK(add_former_signers(s.options().context, state.former_signers));
   for (const auto& provider : state.providers)
@@ -152,21 +176,39 @@ result<void> continue_rekey(session& s, const backup_request& backup) {
         "manual for that, and for the passwords and certificates that only you can replace.");
   const auto read = [&s] { return read_rekey_progress(s); };
   CUSTOS_TRY(const auto progress, keep_trying(s, read, may_pass_at_restart));
-  show_rekey_progress(s, progress);
-  return forget_interrupted_rekey(s.options().context);
+  CUSTOS_CHECK(forget_rekey_secret(s.options().context));
+  CUSTOS_CHECK(forget_interrupted_rekey(s.options().context));
+  return progress;
 }
 
-result<void> run_rekey(const session& s, const rekey_arguments& a) {
-  if (has_interrupted_rekey(s.options().context)) {
+result<void> run_rekey(const session& s, rekey_arguments a) {
+  CUSTOS_TRY(a.backup, checked_site_backup(std::move(a.backup)));
+  const bool continues = has_interrupted_rekey(s.options().context);
+  bool has_answered = false;
+  if (continues) {
     warn("this only continues the interrupted rekey. If something was "
          "stolen after it began, run the command once more.");
   } else {
     session before(s.options());
-    CUSTOS_CHECK(begin_rekey(before));
+    CUSTOS_CHECK(check_servers_for_rekey(before));
+    CUSTOS_TRY(has_answered,
+               agree_and_replace_secret(
+                   before, a,
+                   "This replaces the site's keys. All other logins and all tokens stop "
+                   "working, and hosts with a bound root disk need a new initramfs. Passwords "
+                   "and second factors keep working until you replace them."));
+    CUSTOS_CHECK(switch_site(before));
   }
   CUSTOS_CHECK(await_rekeyed_servers(s));
   session after(s.options());
-  return continue_rekey(after, a.backup);
+  if (continues) {
+    CUSTOS_TRY(has_answered, agree_and_replace_secret(after, a, ""));
+  }
+  after.remarks().has_consent = true;
+  CUSTOS_TRY(const auto progress, continue_rekey(after, a.backup));
+  if (!has_answered)
+    show_rekey_progress(after, progress);
+  return {};
 }
 
 result<void> rekey_site(session& s, const rekey_arguments& a) {
@@ -222,10 +264,14 @@ void add_rekey_command(command_set& commands, CLI::App* cluster) {
   c->add_flag("--now", a.now,
               "With --finish: do not wait until the old keys have been unused for 30 days")
       ->needs("--finish");
-  c->add_flag("--yes", a.yes, "Do not ask for confirmation");
-  add_folder(c, "--out", a.backup.out, "Folder for the backup; default: ~/custos-backups");
-  add_file(c, "--passphrase-file", a.backup.passphrase_file,
-           "File with the passphrase of the backup; default: that of `custos backup create`");
+  add_yes_flag(c);
+  auto of_new_rekey = a.secret.add_to(c);
+  of_new_rekey.push_back(
+      add_folder(c, "--out", a.backup.out, "Folder for the backup; default: ~/custos-backups"));
+  of_new_rekey.push_back(add_file(c, "--passphrase-file", a.backup.passphrase_file,
+                                  "File with a passphrase that opens the backup too"));
+  for (auto* const option : of_new_rekey)
+    option->excludes("--show")->excludes("--finish");
 }
 
 } // namespace custos::cli

@@ -1,22 +1,25 @@
 // custos init: turns this machine into a cluster of one node with a coordinator, ready for hosts.
 //
 // The folder init-unfinished records that a run has begun. It becomes the stored login as the last
-// step, so a repeated run continues an interrupted one and never changes a finished site.
+// step, so a repeated run continues an interrupted one and never changes a finished site. The user
+// has the recovery secret before that step.
 
 #include "adapters/files/files.hpp"
+#include "adapters/json/member.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/commands.hpp"
 #include "cli/coordinator/first_login.hpp"
 #include "cli/disaster/recovery_setup.hpp"
+#include "cli/providers/provider_paths.hpp"
 #include "cli/setup/context.hpp"
 #include "cli/setup/first_providers.hpp"
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
-#include "cli/warn.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/configuration/editable.hpp"
+#include "messages/protocol/impact/consent.hpp"
 #include "messages/protocol/inventory_lists.hpp"
 #include "messages/protocol/token_requests.hpp"
 #include "runtime/program/machine_name.hpp"
@@ -39,6 +42,7 @@ struct site_arguments {
   std::string name;
   server_arguments server;
   key_server_arguments kmip;
+  secret_arguments secret;
 };
 
 result<void> check_not_there(const std::filesystem::path& path) {
@@ -49,16 +53,19 @@ result<void> check_not_there(const std::filesystem::path& path) {
                      "machine, or run `custos server set-aside`, which deletes nothing");
 }
 
-/// Records the name and the address. Once the node exists, a repeated run must have the same ones.
-result<void> begin_or_continue(const site_arguments& a, const std::filesystem::path& unfinished,
-                               const std::filesystem::path& context) {
-  const auto choices =
-      a.name + (a.kmip.servers.empty() ? "" : " --kmip SERVER") + " --address " + a.server.address;
-  const auto file = unfinished / "init";
-  const auto earlier = files::read_text_file(file, init_choices_bytes_max);
+std::string choices_of(const site_arguments& a) {
+  return a.name + (a.kmip.servers.empty() ? "" : " --kmip SERVER") + " --address " +
+         a.server.address;
+}
+
+/// Returns whether an earlier run has created the node. Fails if that run had another name or
+/// address, or if this machine cannot become a first server. Changes nothing.
+result<bool> check_can_build(const site_arguments& a, const std::filesystem::path& unfinished,
+                             const std::filesystem::path& context) {
+  const auto earlier = files::read_text_file(unfinished / "init", init_choices_bytes_max);
   if (earlier && cluster::is_initialized(node_data_folder)) {
-    if (*earlier == choices)
-      return {};
+    if (*earlier == choices_of(a))
+      return true;
     return make_error(
         errc::already_exists,
         "an earlier run was interrupted. To finish it, run `custos init " + *earlier +
@@ -67,18 +74,22 @@ result<void> begin_or_continue(const site_arguments& a, const std::filesystem::p
   CUSTOS_CHECK(check_machine_is_new());
   if (auto is_new = check_not_there(context); !is_new) {
     is_new.failure().message += ". If it is a login for another site, move it away";
-    return is_new;
+    return is_new.failure();
   }
   CUSTOS_CHECK(check_address(a.server.address));
   if (has_identity(unfinished))
     return field_error(errc::already_exists, unfinished,
                        "this holds the key of a cluster whose node is gone. Move it away");
+  return false;
+}
+
+result<void> record_beginning(const site_arguments& a, const std::filesystem::path& unfinished) {
   auto failed = files::make_folders(unfinished);
   if (!failed)
     std::filesystem::permissions(unfinished, std::filesystem::perms::owner_all, failed);
   if (failed)
     return field_error(errc::storage_failure, unfinished, "cannot be created: " + failed.message());
-  CUSTOS_CHECK(files::replace_file(file, as_bytes(choices), 0644));
+  CUSTOS_CHECK(files::replace_file(unfinished / "init", as_bytes(choices_of(a)), 0644));
   return files::sync_folder(unfinished.parent_path());
 }
 
@@ -111,11 +122,15 @@ result<bj::object> invite_machines(session& s) {
   CUSTOS_TRY(const auto where, http::parse_url(coordinator));
   CUSTOS_TRY(auto out, invite_servers(s, first_node_url(where.host)));
   out["console"] = coordinator;
-  const protocol::login_token_request first_login{std::string(first_login_name), coordinator};
+  const protocol::login_token_request first_login{
+      .name = std::string(first_login_name), .url = coordinator, .role = "administrator"};
+  s.allow_only_harmless(true); // A repeated run must not take over the account.
   const auto login = token_in(s.ask("POST", login_tokens_path, protocol::encode(first_login)));
+  s.allow_only_harmless(false);
   if (login)
     out["login_token"] = *login;
-  else if (login.failure().code != errc::already_exists)
+  else if (login.failure().code != errc::already_exists &&
+           login.failure().check != protocol::unconfirmed_check)
     return login.failure();
   CUSTOS_TRY(out["host_token"],
              token_in(s.ask("POST", clusters_path + "/" + first_fleet + "/join-tokens",
@@ -123,11 +138,14 @@ result<bj::object> invite_machines(session& s) {
   return out;
 }
 
-/// Runs every step that changes something, and returns the description of the first backup.
-result<bj::object> build_site(const session& s, const site_arguments& a,
-                              const std::filesystem::path& context) {
+/// Runs every step that changes something, and prints the answer.
+result<void> build_site(const session& s, const site_arguments& a,
+                        const std::filesystem::path& context) {
   const auto unfinished = context.parent_path() / "init-unfinished";
-  CUSTOS_CHECK(begin_or_continue(a, unfinished, context));
+  CUSTOS_TRY(const bool continues, check_can_build(a, unfinished, context));
+  CUSTOS_TRY(const auto secret, new_secret::prepare(s, a.secret));
+  if (!continues)
+    CUSTOS_CHECK(record_beginning(a, unfinished));
   CUSTOS_CHECK(check_client_certificate(a.kmip, a.name, unfinished));
   s.say("Starting the server...");
   CUSTOS_CHECK(start_first_node(s, a.name, a.server, unfinished));
@@ -135,20 +153,49 @@ result<bj::object> build_site(const session& s, const site_arguments& a,
   CUSTOS_CHECK(start_first_coordinator(a.server, unfinished));
   global_options options;
   options.output = s.options().output;
+  options.yes = true; // An unfinished site has no host, and its secret opens no key of one.
   apply_context(unfinished, options);
   session admin(options);
   s.say("Creating the primary keys disk and root, and the first backup...");
   CUSTOS_CHECK(configure_site(admin, a));
   CUSTOS_CHECK(create_first_providers(admin, a.kmip, unfinished));
-  CUSTOS_CHECK(set_recovery_secret(admin));
+  const bool is_in_answer = secret.is_in_answer(s);
+  if (!is_in_answer)
+    CUSTOS_CHECK(secret.hand_over(s));
+  CUSTOS_CHECK(send_recovery_key(admin, secret.key()));
   CUSTOS_TRY(auto backup, back_up_site(admin, {}));
+  CUSTOS_TRY(auto site, invite_machines(admin));
+  site["backup"] = std::move(backup);
+  if (is_in_answer)
+    CUSTOS_CHECK(secret.hand_over(s, site));
   std::error_code failed;
   std::filesystem::rename(unfinished, context, failed);
   if (failed)
     return field_error(errc::storage_failure, context, "cannot be created: " + failed.message());
   CUSTOS_CHECK(forget_client_key(context));
   CUSTOS_CHECK(files::sync_folder(context.parent_path()));
-  return backup;
+  if (!is_in_answer)
+    print_invitations(s, a.name, site);
+  return {};
+}
+
+/// Fails unless the provider `disk` is on the key servers that the options name.
+result<void> check_key_servers(session& s, const key_server_arguments& kmip) {
+  if (kmip.servers.empty())
+    return {};
+  CUSTOS_TRY(const auto named, server_list(kmip.servers));
+  CUSTOS_TRY(const auto disk, s.ask("GET", below(contract_providers(s), "/disk")));
+  const auto& settings = json::object_of(json::object_in(disk), "key_server");
+  const auto& used = json::array_of(json::object_of(settings, "kmip_server"), "servers");
+  const auto address = [](const bj::value& server) {
+    return json::object_of(json::object_in(server), "address");
+  };
+  if (std::ranges::is_permutation(named, used, {}, address, address))
+    return {};
+  return field_error(errc::invalid_argument, "--kmip",
+                     "the site's provider disk is not on these key servers, and this command does "
+                     "not change it. See `custos provider show disk`, or add a provider with "
+                     "`custos provider create`");
 }
 
 result<void> init_site(session& s, const site_arguments& given) {
@@ -162,26 +209,19 @@ result<void> init_site(session& s, const site_arguments& given) {
                                 "digits, dots and hyphens");
   CUSTOS_TRY(const auto context, context_folder());
   const auto finished = files::read_text_file(context / "init", init_choices_bytes_max);
-  bj::value backup;
-  if (!finished || !finished->starts_with(a.name + " ")) {
-    CUSTOS_TRY(backup, build_site(s, a, context));
-  } else if (!given.server.address.empty() && !finished->ends_with(" " + a.server.address)) {
+  if (!finished || !finished->starts_with(a.name + " "))
+    return build_site(s, a, context);
+  if (!given.server.address.empty() && !finished->ends_with(" " + a.server.address))
     return field_error(errc::invalid_argument, "--address",
                        "the site was set up as `custos init " + *finished +
                            "`, and this command does not move it. Leave the option out");
-  } else if (!a.kmip.servers.empty() && finished->find(" --kmip ") == std::string::npos) {
-    return field_error(errc::invalid_argument, "--kmip",
-                       "the site was set up with native providers, and this command does not "
-                       "change them. Add a provider with `custos provider create`");
-  } else if (!a.kmip.servers.empty()) {
-    warn("The site is set up already, so the --kmip options are ignored. See `custos provider`.");
-  }
   global_options options;
   apply_context(context, options);
   session admin(options);
-  CUSTOS_TRY(auto site, invite_machines(admin));
-  if (!backup.is_null())
-    site["backup"] = std::move(backup);
+  CUSTOS_CHECK(check_key_servers(admin, a.kmip));
+  CUSTOS_TRY(const auto site_key, read_recovery_key(admin));
+  CUSTOS_CHECK(check_is_site_secret(s, a.secret, site_key));
+  CUSTOS_TRY(const auto site, invite_machines(admin));
   print_invitations(s, a.name, site);
   return {};
 }
@@ -246,6 +286,7 @@ void add_init_command(command_set& commands) {
                                        init_site);
   c->add_option("name", a.name, "Name of the site")->required();
   a.server.add_to(c);
+  a.secret.add_to(c);
   a.kmip.add_to(c);
 }
 

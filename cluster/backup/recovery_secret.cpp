@@ -6,9 +6,21 @@
 
 namespace custos::backup {
 
+namespace {
+
+constexpr std::size_t recovery_secret_bytes = 24;
+
+} // namespace
+
 crypto::secret_bytes make_recovery_secret() {
-  constexpr std::size_t random_bytes = 24;
-  return crypto::base64url_of(crypto::random_secret(random_bytes));
+  return crypto::base64url_of(crypto::random_secret(recovery_secret_bytes));
+}
+
+bool has_form_of_recovery_secret(const crypto::secret_bytes& text) {
+  constexpr std::string_view alphabet =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  return text.size() == recovery_secret_bytes / 3 * 4 &&
+         as_text(text.reveal_secret()).find_first_not_of(alphabet) == std::string_view::npos;
 }
 
 result<crypto::key> recovery_key_of(const crypto::secret_bytes& secret) {

@@ -4,6 +4,7 @@
 #include "adapters/text/strings.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace custos::coordinator {
 
@@ -96,6 +97,25 @@ const char* copy_code_of(const protocol::overview& site, std::int64_t now) {
                                                            : "backup-not-copied";
 }
 
+/// Up to 0.3.0, commands that a script ran left these secrets on the servers.
+void judge_stored_secrets(const protocol::daily_backups_overview& daily, site_findings& out) {
+  const auto removed = daily.secret_on_removed.value_or(std::vector<std::string>());
+  std::set<std::string> servers(std::from_range, daily.secret_on);
+  servers.insert_range(daily.former_secret_on.value_or(std::vector<std::string>()));
+  std::string advice = "The recovery secret must be replaced.";
+  if (!servers.empty())
+    advice = "Move /root/.config/custos/*backup-passphrase* off " +
+             text::joined(std::vector(servers.begin(), servers.end())) +
+             ", and keep it for the backups that it opens.";
+  servers.insert_range(removed);
+  const bool is_current = !removed.empty() || !daily.secret_on.empty();
+  if (!servers.empty())
+    out.push_back({.code = "secret-on-server",
+                   .subjects = {servers.begin(), servers.end()},
+                   .detail = std::move(advice),
+                   .remedy = is_current ? "custos backup enable --replace" : ""});
+}
+
 } // namespace
 
 void judge_backups(const protocol::overview& site, std::int64_t now, site_findings& out) {
@@ -122,6 +142,7 @@ void judge_backups(const protocol::overview& site, std::int64_t now, site_findin
                    .at = tried->at,
                    .detail = why_it_failed(*tried),
                    .remedy = "custos backup rehearse"});
+  judge_stored_secrets(*daily, out);
   if (!daily->are_on) {
     out.push_back({.code = "daily-backups-off", .remedy = "custos backup enable"});
     return;
@@ -132,18 +153,6 @@ void judge_backups(const protocol::overview& site, std::int64_t now, site_findin
     out.push_back(
         {.code = code,
          .remedy = daily->destination ? "custos backup daily" : "custos backup destination set"});
-  if (daily->secret_on_removed)
-    out.push_back({.code = "secret-on-removed-server",
-                   .subjects = *daily->secret_on_removed,
-                   .remedy = "custos backup enable --replace"});
-  if (!daily->secret_on.empty())
-    out.push_back({.code = "secret-on-server",
-                   .subjects = daily->secret_on,
-                   .detail = text::joined(daily->secret_on)});
-  if (const auto& servers = daily->former_secret_on; servers && !servers->empty())
-    out.push_back({.code = "former-secret-on-server",
-                   .subjects = *servers,
-                   .detail = text::joined(*servers)});
 }
 
 } // namespace custos::coordinator

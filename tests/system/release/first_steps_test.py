@@ -54,9 +54,15 @@ class FirstSteps(unittest.TestCase):
         return json.loads(self.machines["admin"].run(f"custos --json {words}").stdout)
 
     def type_line(self, name, line, invitations):
-        """Runs one line as a reader would: with the token that `custos init` printed, and typing yes."""
+        """Runs one line as a reader would: with the token that `custos init` printed, and typing yes.
+        The other commands have no terminal, so they get the options that they ask a script for."""
         if "TOKEN" in line:
             line = re.sub(r"[A-Z-]*TOKEN", re.search(rf"{TOKENS[name]}:\n.* (\S+)", invitations)[1], line)
+        if line.startswith(("custos init", "custos join")) and self.machines[name].run(
+                "test -e /dev/tpmrm0", check=False).returncode != 0:
+            line += " --node-key file"
+        if line.startswith("custos init"):
+            line += " --secret-file secret"
         if "host approve" in line:
             line = f"echo yes | script --quiet --return --command {shlex.quote(line)} /dev/null"
         if not line.startswith("custos-host join"):
@@ -117,8 +123,8 @@ class FirstSteps(unittest.TestCase):
         self.assertEqual([bool(machines[n].run("find /var/lib/custos-node -name node.key").stdout)
                           for n in ("n2", "n3")], [True, False])
         self.assertEqual(machines["n1"].run(
-            "for one in custos-backups/*; do custos backup verify $one --passphrase-file "
-            ".config/custos/backup-passphrase; done").stdout.count("content"), 2)
+            "for one in custos-backups/*; do custos backup verify $one --passphrase-file secret; done"
+        ).stdout.count("content"), 2)
 
     def test_one_server_and_unattended_hosts(self):
         key = self.follow_the_page({"n1": "plain", "admin": "plain", "web-1": "tpm"})

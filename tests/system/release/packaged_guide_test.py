@@ -80,6 +80,14 @@ class PackagedYear(guide_test.Year):
     def make_site(self):
         return PackagedSite(pathlib.Path(os.environ[INSIDE]))
 
+    def add_server(self, name):
+        self.site.add(name)
+
+    def fill_in(self, line):
+        """Adds the option that a server without a TPM asks for."""
+        sets_up_server = line.startswith(("custos init", "custos join", "custos restore"))
+        return super().fill_in(line) + " --node-key file" * sets_up_server
+
     def install(self, name, line):
         if line.endswith("custos-host-initramfs"):  # Its trigger makes an initramfs for the imitated kernel.
             self.run_on(name, "printf 'CONFIG_RD_%s=y\\n' GZIP ZSTD > /boot/config-6.1.0-1")

@@ -71,9 +71,9 @@ class SiteTest(unittest.TestCase):
         three_servers.follow_first_steps(self.site)
         self.key = self.wait_success(HOST, "custos-host get-key data --format hex")
 
-    def upgrade_recorded_site(self, year=0, servers=SERVERS):
-        """Starts today's programs on the data of release eaccdbe1, and runs no other command."""
-        [data] = (one for one in recorded_with("servers", RELEASED) if "eaccdbe1" in str(one))
+    def upgrade_recorded_site(self, year=0, servers=SERVERS, release="eaccdbe1"):
+        """Starts today's programs on the data of that release, and runs no other command."""
+        [data] = (one for one in recorded_with("servers", RELEASED) if release in str(one))
         self.site = self.enterContext(AgingRecording(self._folder(), self.binaries, data))
         for name in ADDRESSES:
             self.site.add(name)

@@ -32,7 +32,8 @@ class Decades(SiteTest):
                 self.site.systemctl("start", (*SERVERS, HOST))
             self.check_that_everything_works(step)
         # Root's login has not been used since the set-up.
-        self.wait_success("n1", "custos backup create")
+        self.wait_success("n1", "echo 'twelve or more letters' > phrase; "
+                                "custos backup create --passphrase-file phrase")
         self.assertIn("ok; none expires", self.wait_success("n1", "custos status"))
         self.wait_success(LAPTOP, "custos audit verify --site")
         self.run_on("n2", "custos login --local; custos status")
@@ -65,14 +66,14 @@ class Decades(SiteTest):
         self.site.systemctl("stop", SERVERS)
         self.run_on("n1", """rm -r /var/lib/custos-node
 custos backup restore saved --passphrase-file .config/custos/backup-passphrase \\
-  --data-dir /var/lib/custos-node --node-name n1 --addresses n1.example.org
+  --data-dir /var/lib/custos-node --node-name n1 --addresses n1.example.org --take-over --node-key file
 chown -R custos-node: /var/lib/custos-node
 systemctl start custos-node""")
         self.wait_success(LAPTOP, f"custos cluster status --node {node_url('n1')}")
 
     def test_an_upgraded_site_still_backs_up_and_recovers(self):
         self.upgrade_recorded_site()
-        self.wait_success("n1", "custos backup enable")
+        self.wait_success("n1", "custos backup enable --secret-file secret")
         for year in (2, 12):
             self.site.set_year(year)
             for server in SERVERS:

@@ -3,6 +3,7 @@
 import re
 from unittest import mock
 
+from aging_site import three_servers
 from bound_site import BoundSiteTest
 from guide_machines import PASSPHRASE, Host, type_at_terminal
 from machines import TREE
@@ -21,7 +22,9 @@ class GuideReader(BoundSiteTest):
         site = self.make_site()
         site.names.update({"ann": 42, "web-2": 52, "db-1": 53})
         self.site = self.enterContext(site)
-        for name in (*SERVERS, LAPTOP, "ann"):
+        for name in SERVERS:
+            self.add_server(name)
+        for name in LAPTOP, "ann":
             site.add(name)
         self.hosts = {name: Host(site.add(name), model, serial)
                       for serial, (name, model) in enumerate(MODELS.items(), 1)}
@@ -30,6 +33,10 @@ class GuideReader(BoundSiteTest):
 
     def make_site(self):
         return Site(self._folder(), self.binaries)
+
+    def add_server(self, name):
+        self.site.add(name)
+        three_servers.add_tpm(self.site, name)
 
     def install(self, name, line):
         """Imitates `apt install`. The machines have the programs and units from the start."""

@@ -120,14 +120,14 @@ class Year(GuideReader):
         self.assertRegex(self.follow("Undo a mistake", slice(1, None)),
                          r"(?s)ann quarantined web-1 again.*missing.*Type yes")
         self.run_on(LAPTOP, "custos host quarantine web-1; custos host quarantine web-1")
-        undone = self.run_on(LAPTOP, f"custos undo {self.site.custos('undo')[0]['number']}")
+        undone = self.run_on(LAPTOP, f"custos undo {self.site.custos('undo')[0]['number']} --yes")
         self.assertIn("ends that quarantine too", undone.stderr)
         self.check_keys("web-1")
         self.follow("When a colleague leaves")
         self.assertNotEqual(self.run_on("ann", "custos host list", check=False).returncode, 0)
 
     def use_named_site(self):
-        self.type_line(LAPTOP, "custos admin token bob")
+        self.type_line(LAPTOP, "custos admin token bob --role administrator")
         for command, hint in (("login LOGIN-TOKEN", "password"), ("host-group create g --hosts x", "undo")):
             self.assertIn(f"custos --site lab {hint}", self.type_line("ann", f"custos --site lab {command}"))
 
@@ -149,18 +149,18 @@ class Year(GuideReader):
         self.wait_success(LAPTOP, "custos status")
         self.follow("Start after a power cut")
 
-        self.site.add("n3")
+        self.add_server("n3")
         self.check_keys("web-1")
         self.site.wait_answer("coordinator list")
         self.follow("Replace a lost server")
         self.wait_three_servers()
 
         for server in SERVERS:
-            self.site.add(server)
+            self.add_server(server)
         self.copy(LAPTOP, "custos-backups", "n1", "backups")
-        self.assertNotIn("strict-changes", self.follow("Restore the site", slice(2)))
+        self.follow("Restore the site", slice(2))
         self.wait_three_servers()
-        self.assertIn("keeps the changes made since", self.type_line("n1", "custos restore backups"))
+        self.assertIn("keeps the changes made since", self.type_line("n1", "custos restore backups --take-over"))
         self.assertEqual(self.follow("Restore the site", slice(2, None)), self.sums["web-1"])
         self.wait_success("web-1", HOURLY_TIMERS)  # The backup has its volumes under the old primary keys.
         self.site.wait_answer("key list --host web-1", lambda keys: all(key["current"] for key in keys))
@@ -183,7 +183,7 @@ class Year(GuideReader):
         self.assertRegex(self.type_line(LAPTOP, "custos host approve web-1 --withdraw"),
                          r"(?s)\AThis withdraws.*Type yes.*Withdrawn")
         self.type_line(LAPTOP, "custos cluster rekey")
-        self.assertNotIn("backup-passphrase", self.run_on(LAPTOP, "ls .config/custos").stdout)
+        self.assertEqual(self.run_on(LAPTOP, "ls .config/custos").stdout, "context\n")
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ from machines import BRIDGE, NETWORK, command
 from release.released_site import ADDRESSES, HOST, LAPTOP
 
 WORKING, SILENT = f"{NETWORK}.1", f"{NETWORK}.2"
+INIT = "init prod --secret-file secret --node-key file"
 
 
 class NameServer(socketserver.DatagramRequestHandler):
@@ -52,11 +53,12 @@ rm -f /etc/resolv.conf; printf 'nameserver %s\\n' {' '.join(servers)} > /etc/res
 
     def test_a_join_checks_the_address_and_a_name_can_be_corrected(self):
         self.set_up_machines()
-        token = json.loads(self.run_on("n1", "custos --output json init prod").stdout)["second_node_token"]
+        token = json.loads(self.run_on("n1", f"custos --json {INIT}").stdout)["second_node_token"]
+        join = f"custos join {token} --node-key file"
         self.run_on("n2", "echo 127.0.1.1 private >> /etc/hosts")
-        self.assert_fails("n2", f"custos join {token} --address private", "cannot reach this server")
-        self.assert_fails("n2", f"custos join {token} --address {NETWORK}.99", "cannot reach this server")
-        self.run_on("n2", f"custos join {token}")
+        self.assert_fails("n2", f"{join} --address private", "cannot reach this server")
+        self.assert_fails("n2", f"{join} --address {NETWORK}.99", "cannot reach this server")
+        self.run_on("n2", f"{join}")
         self.assertIn(":8444", self.run_on("n2", """echo 'listen = "[::]:8444"' >edited.toml
 env $(sed -n s/^Environment=//p /etc/systemd/system/custos-coordinator.service.d/setup.conf) \\
   custos-coordinator --config edited.toml --print-config""").stdout)
@@ -70,9 +72,10 @@ env $(sed -n s/^Environment=//p /etc/systemd/system/custos-coordinator.service.d
 
     def test_odd_addresses(self):
         self.set_up_machines()
-        self.assert_fails("n1", "custos init prod --address db_2", "db_2 cannot be in a certificate")
-        self.assertIn("another --address", self.run_on("n1", "custos init prod --address localhost").stderr)
-        self.run_on("n1", """ip address add fd00:443a::1/128 dev lo nodad; token=$(custos admin token ann)
+        self.assert_fails("n1", f"custos {INIT} --address db_2", "db_2 cannot be in a certificate")
+        self.assertIn("another --address", self.run_on("n1", f"custos {INIT} --address localhost").stderr)
+        self.run_on("n1", """ip address add fd00:443a::1/128 dev lo nodad
+token=$(custos admin token ann --role auditor)
 XDG_CONFIG_HOME=~/ann custos login 'https://[fd00:443a::1]' $token""")
 
 

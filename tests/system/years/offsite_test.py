@@ -12,7 +12,7 @@ from bound_site import GET_KEY, BoundSiteTest
 from machines import TREE
 from release.released_site import HOST, LAPTOP, SERVERS, SPARE
 
-SECRET = ".config/custos/backup-passphrase"
+SECRET = "secret"
 PROMISED_SECONDS = 60
 
 
@@ -40,10 +40,10 @@ class Offsite(BoundSiteTest):
         files = {**store.files, "secret": self.run_on("n1", f"cat {SECRET}; rm {SECRET}").stdout}
         self.hand_over(LAPTOP, files)
         self.start_watching()
-        self.assertIn("backup-not-copied", self.codes())
+        self.assertIn("backup-not-copied-yet", self.codes())
         self.run_on(LAPTOP, f"custos backup destination set {store.url} {store.options}")
         self.site.wait_answer("backup destination show", lambda answer: answer["last_copy"])
-        self.assertNotIn("backup-not-copied", self.codes())
+        self.assertNotIn("backup-not-copied-yet", self.codes())
         self.assertEqual(
             self.run_on("n2", "grep -rl adds-but-never /var/lib /etc/custos /var/log", False).stdout, "")
 
@@ -57,7 +57,8 @@ custos host quarantine {HOST} on --reason stolen""")
         self.assertLessEqual(made, 4, "a backup must not cause another")
         self.site.renew(*SERVERS)
         self.hand_over("n1", files)
-        self.run_on("n1", f"custos restore {store.url} {store.options} --passphrase-file secret")
+        self.run_on("n1", f"custos restore {store.url} {store.options} --passphrase-file secret "
+                          "--take-over --node-key file")
         self.assertEqual(self.wait_success(SPARE, f"custos-host attest >&2; {GET_KEY}"), other_key)
         self.wait_result(HOST, "custos-host attest", lambda done: "is quarantined" in done.stdout)
 
@@ -81,6 +82,7 @@ custos host quarantine {HOST} on --reason stolen""")
         self.run_on(LAPTOP, f"{setting} {store.options}; custos cluster rekey --yes")
         self.wait_success("n2", "custos backup daily")
         self.run_on("n3", "custos backup daily")
+        self.assertTrue(self.site.custos(f"backup destination set {store.url} {store.options}")["last_copy"])
         self.copy(HOST, "/etc/custos/keys/data.ckek", LAPTOP, "data.ckek")
         opening = f"{store.url} {store.options} --passphrase-file secret"
         opened = self.run_on(LAPTOP, f"custos backup open-key {opening} data.ckek | od -An -v -tx1").stdout
@@ -94,7 +96,14 @@ custos host quarantine {HOST} on --reason stolen""")
         self.hand_over(SPARE, {**store.files, "secret": self.run_on(LAPTOP, "cat secret").stdout,
                                "wrong": "x" * 20})
         self.assertNotIn("Log in", self.run_on(SPARE, f"custos {named} wrong", check=False).stderr)
-        self.assertIn("writes no backups to", self.run_on(SPARE, f"custos restore {opening}").stderr)
+        restore = "restore --trial --node-key file"
+        for command in restore, "backup rehearse", "backup open-key":
+            name, key = (SPARE, "") if command == restore else (LAPTOP, "data.ckek" * ("key" in command))
+            refused = self.run_on(name, f"custos {command} {store.url} {key} --credentials key "
+                                        "--passphrase-file secret", check=False)
+            self.assertEqual((refused.returncode, "ssh-keyscan" in refused.stderr), (64, True), refused.stderr)
+        self.assertNotIn("rehearsal-failed", self.codes())
+        self.assertIn("writes no backups to", self.run_on(SPARE, f"custos {restore} {opening}").stderr)
         self.run_on(SPARE, "custos backup daily")
         self.assertEqual(max(store.folder.glob("prod/*-cluster.custos-backup")), newest)
         newest.write_bytes(newest.read_bytes()[:-10])
@@ -103,8 +112,8 @@ custos host quarantine {HOST} on --reason stolen""")
         self.assertIn(f"passed over the newer backup {store.url}/{newest.name}", done.stderr)
         newest.unlink()
         self.assert_fails(LAPTOP, f"custos backup rehearse {opening}", "the cluster's file is not beside it")
-        self.run_on(LAPTOP, "custos backup destination remove")
-        self.assertIn("backup-not-copied", self.codes())
+        self.run_on(LAPTOP, "custos backup destination remove; custos backup destination remove")
+        self.assertIn("backup-not-copied-yet", self.codes())
 
     def test_backups_work_with_protected_keys_and_open_with_the_secret(self):
         self.set_up_new_site()

@@ -27,8 +27,10 @@ class RekeyByHand(unittest.TestCase):
 
     def log_in_and_rekey(self):
         self.assertIn("needs a stored login", self.stack.custos("cluster", "rekey", check=False).stderr)
-        self.on_laptop("login", self.stack.custos("admin", "token", "ann").strip())
-        self.on_laptop("cluster", "rekey", "--yes")
+        self.on_laptop("login", self.stack.custos("admin", "token", "ann", "--role", "administrator").strip())
+        self.assertIn("--passphrase-file", self.on_laptop("cluster", "rekey", "--yes", check=False).stderr)
+        (self.folder / "phrase").write_text("twelve or more letters")
+        self.on_laptop("cluster", "rekey", "--yes", "--passphrase-file", self.folder / "phrase")
         wait_for("the rekey can be finished", lambda: self.on_laptop(
             "cluster", "rekey", "--finish", "--now", "--yes", check=False).returncode == 0)
         old = self.stack.custos("cluster", "status", "--node", self.stack.nodes["n1"]["url"], check=False)
@@ -61,7 +63,7 @@ class RekeyByHand(unittest.TestCase):
             self.assertEqual(json.loads(self.on_laptop("--json", *words).stdout)["log"], "etcd")
         self.stack.stop("n1")
         self.stack.start_node("n1")
-        self.on_laptop("admin", "remove", "admin")
+        self.on_laptop("admin", "remove", "admin", "--yes")
 
 
 if __name__ == "__main__":

@@ -9,6 +9,10 @@ from bound_site import BIND, BUILD_INITRAMFS, GET_KEY, HOURLY_TIMERS, NOT_YET, B
 from release.released_site import CURL, HOST, LAPTOP, SERVERS, VOLUME, node_url
 
 AS_OLD_COORDINATOR = "--cert /etc/custos/coordinator.crt --key /etc/custos/coordinator.key"
+RESTORE = "custos restore --take-over --node-key file"
+STORED_SECRET = ".config/custos/backup-passphrase"
+# The recorded site has no recovery secret.
+REKEY_UPGRADED = "custos cluster rekey --yes --secret-file secret"
 AS_OLD_ROOT = "--cert .config/custos/context/admin.crt --key .config/custos/context/admin.key"
 
 
@@ -79,18 +83,20 @@ systemctl stop custos-host; cp -a /var/lib/custos-host old-agent""")
         self.run_on(HOST, "cp root.key stolen.key; cryptsetup luksHeaderBackup data --header-backup-file old")
         self.run_on(LAPTOP, "custos token rotate --algorithm ES384 --signs-in-seconds 0")
         node_token = self.run_on(LAPTOP, f"custos cluster token --node {node_url('n2')}").stdout
+        self.run_on("n1", f"cp secret {STORED_SECRET}; custos backup daily")
         self.site.systemctl("stop", ["n1"])
 
         self.wait_result(LAPTOP, "custos cluster rekey", lambda done: "server remove n1" in done.stderr)
-        self.wait_success(LAPTOP, "custos server remove n1")
-        self.assertIn("secret-on-removed-server",
+        self.wait_success(LAPTOP, "custos server remove n1 --yes")
+        self.assertIn("secret-on-server",
                       self.run_on(LAPTOP, "custos status --check", check=False).stdout)
-        self.assert_fails(LAPTOP, "custos cluster rekey", "--yes")
-        self.run_on(LAPTOP, "custos cluster rekey --yes --out rekeyed")
-        self.copy("n1", ".config/custos/backup-passphrase", LAPTOP, "stolen-secret")
+        self.assert_fails(LAPTOP, "custos cluster rekey --secret-file secret", "--yes")
+        self.assert_fails(LAPTOP, "custos cluster rekey --yes", "--secret-file")
+        self.run_on(LAPTOP, "custos cluster rekey --yes --out rekeyed --secret-file secret")
+        self.copy("n1", "secret", LAPTOP, "stolen-secret")
         verify = "custos backup verify rekeyed/*-cluster.* --passphrase-file"
         self.assert_fails(LAPTOP, f"{verify} stolen-secret", "recovery secret")
-        self.run_on(LAPTOP, f"{verify} .config/custos/backup-passphrase")
+        self.run_on(LAPTOP, f"{verify} secret")
         self.assertEqual(self.run_on(HOST, GET_KEY).stdout, self.key)
         self.assertEqual(self.site.custos("join-token list"), [], node_token)
         self.assertEqual([key["algorithm"] for key in self.site.custos("token keys")], ["ES384"])
@@ -115,6 +121,38 @@ done
         self.assertTrue(self.report()["logs_verified"])
         self.check_the_thiefs_own_node()
 
+    def test_a_secret_that_an_earlier_release_stored_is_reported_and_replaced(self):
+        def warnings_on(name):
+            status = json.loads(self.run_on(name, "custos --json status", check=False).stdout)
+            return [(one["code"], one["severity"], one["subjects"]) for one in status["findings"]
+                    if one["topic"] == "Backup secret"]
+
+        stored = [("secret-on-server", "warning", ["n1"])]
+        verify = "custos backup verify {}/*-cluster.* --passphrase-file {}"
+        self.upgrade_recorded_site(release="6f32e537")
+        self.wait_result(LAPTOP, "custos status", lambda done: "3 of 3" in done.stdout)
+        self.assertEqual(warnings_on(LAPTOP), stored)
+        self.wait_result(LAPTOP, "custos cluster rekey --yes", lambda done: "stored on n1" in done.stderr)
+        self.copy("n1", STORED_SECRET, LAPTOP, "old")
+        self.assert_fails(LAPTOP, "custos cluster rekey --yes --secret-file old", "Name a new file")
+        self.assertEqual(self.site.custos("cluster rekey --show")["number"], 0)
+
+        # The command dies after it has replaced the secret, and is repeated as it was.
+        rekey = "custos cluster rekey --yes --out rekeyed --secret-file new"
+        self.run_on(LAPTOP, f"mkfifo said; {rekey} 2> said &\ngrep --max-count 1 Preparing said; kill -KILL $!")
+        self.wait_success(LAPTOP, rekey)
+        self.run_on(LAPTOP, verify.format("rekeyed", "new"))
+        self.assert_fails(LAPTOP, verify.format("rekeyed", "old"), "does not open")
+        self.assert_fails(LAPTOP, rekey, "Name a new file")
+        self.run_on("n1", verify.format("custos-backups", STORED_SECRET))
+
+        for change, expected in (("true", stored),
+                                 (f"mv {STORED_SECRET} .config/custos/manual-backup-passphrase", stored),
+                                 ("rm .config/custos/manual-backup-passphrase", [])):
+            self.run_on("n1", change)
+            self.wait_success("n1", "custos backup daily")
+            self.assertEqual(warnings_on(LAPTOP), expected, change)
+
     def test_a_rekey_of_an_upgraded_site_lists_no_former_key_again(self):
         def keys_once_all_servers_have_one():
             def keys_in(people):
@@ -124,22 +162,22 @@ done
 
         self.upgrade()
         former = {key["id"] for key in keys_once_all_servers_have_one()}
-        self.wait_success(LAPTOP, "custos cluster rekey --yes")
+        self.wait_success(LAPTOP, REKEY_UPGRADED)
         self.assertEqual([key for key in keys_once_all_servers_have_one() if key["id"] in former], [])
 
     def test_an_upgraded_site_names_the_login_of_init_when_a_server_leaves(self):
         self.upgrade()
         self.wait_success("n1", "custos status")
         self.wait_result(LAPTOP, "custos admin list --keys", lambda done: "\nadmin " in done.stdout)
-        self.run_on("n1", "custos backup create --out backups; "
-                          "cp .config/custos/backup-passphrase backups/secret")
+        self.run_on("n1", f"custos backup create --out backups --passphrase-file {STORED_SECRET}; "
+                          f"cp {STORED_SECRET} backups/secret")
         self.copy("n1", "backups", LAPTOP)
         self.site.systemctl("stop", ["n1"])
-        done = self.wait_result(LAPTOP, "custos server remove n1", lambda done: done.returncode == 0)
+        done = self.wait_result(LAPTOP, "custos server remove n1 --yes", lambda done: done.returncode == 0)
         self.assertIn("custos admin remove admin --key-id", done.stderr)
         self.site.renew(*SERVERS)
         self.copy(LAPTOP, "backups", "n2")
-        done = self.run_on("n2", "custos restore backups --passphrase-file backups/secret")
+        done = self.run_on("n2", f"{RESTORE} backups --passphrase-file backups/secret")
         self.assertIn("custos admin remove admin --key-id", done.stderr)
 
     def test_a_lost_servers_key_that_an_open_list_has_collected_ends_with_the_next_restore(self):
@@ -151,7 +189,7 @@ done
             self.site.renew(*SERVERS)
             for folder in ("custos-backups", "stolen"):
                 self.copy(LAPTOP, folder, "n1")
-            return self.run_on("n1", f"custos restore custos-backups {secret}")
+            return self.run_on("n1", f"{RESTORE} custos-backups {secret}")
 
         secret = "--passphrase-file stolen/backup-passphrase"
         self.upgrade()
@@ -162,7 +200,7 @@ done
         self.wait_result("n1", "custos admin list --keys",
                          lambda done: done.stdout.count("\ncoordinator ") == 2)
         self.assertIn("custos admin remove coordinator --key-id",
-                      self.run_on("n1", "custos admin close-list").stderr)
+                      self.run_on("n1", "custos admin close-list --yes").stderr)
         self.run_on("n1", f"rm -r custos-backups; custos backup create {secret}")
         self.run_on(LAPTOP, f"rm -r custos-backups; {use_stolen_key}")
         warnings = restore_on_new_servers().stderr
@@ -174,7 +212,7 @@ done
         self.site.systemctl("stop", ["n2", HOST])
         self.run_on("n2", "cp -a /var/lib/custos-node snapshot")
         self.site.systemctl("start", ["n2"])
-        self.wait_success(LAPTOP, "custos cluster rekey --yes")
+        self.wait_success(LAPTOP, REKEY_UPGRADED)
         self.assertIn("does not answer", self.run_on(LAPTOP, "custos cluster rekey --yes").stdout)
         self.site.systemctl("start", [HOST])
         self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
@@ -191,9 +229,9 @@ done
         self.run_on("n2", f"{CURL} --insecure {node_url('n2')}/cluster/v1/ca.pem | cmp - /etc/custos/ca.crt")
         self.site.systemctl("stop", ["n2"])
         self.run_on("n2", "rm -r /var/lib/custos-* /etc/custos/coordinator.{crt,key}")
-        self.wait_success(LAPTOP, "custos server remove n2")
+        self.wait_success(LAPTOP, "custos server remove n2 --yes")
         token = self.wait_success(LAPTOP, "custos cluster token")
-        self.assertTrue(self.site.custos(f"join {token}", on="n2")["has_coordinator"])
+        self.assertTrue(self.site.custos(f"join {token} --node-key file", on="n2")["has_coordinator"])
         self.wait_result(LAPTOP, "custos status", lambda done: "3 of 3 nodes" in done.stdout)
 
     def test_a_rekey_survives_a_power_cut_at_each_step(self):
@@ -215,17 +253,19 @@ grep --max-count 1 '{step}' said; kill -KILL $! || true""")
         self.set_up_new_site()
         self.run_on(LAPTOP, "custos cluster rekey --yes")
         current = self.site.ask_node("n1", "/keys/v1/admin/providers/disk/uses")["primary_key_id"]
-        saved = self.run_on(LAPTOP, "custos backup show custos-backups/*-cluster.* provider/disk").stdout
+        self.copy("n1", "secret", LAPTOP)
+        saved = self.run_on(LAPTOP, "custos backup show custos-backups/*-cluster.* provider/disk "
+                                    "--passphrase-file secret").stdout
         self.assertRegex(saved, f"primary.key.id.*{current}")
         self.site.systemctl("stop", SERVERS)
         self.site.renew("n3")
         for name in ("n2", "n3"):
             self.copy(LAPTOP, "custos-backups", name)
-            self.copy("n1", ".config/custos/backup-passphrase", name, "secret")
+            self.copy("n1", "secret", name)
         self.assert_fails("n2", """rm -r /var/lib/custos-coordinator
 custos backup restore custos-backups/*-coord* --passphrase-file secret --data-dir /var/lib/custos-coordinator
 systemctl start custos-coordinator || { tail /var/log/custos-coordinator.log; exit 1; }""", "before rekey 1")
-        self.run_on("n3", "custos restore custos-backups --passphrase-file secret")
+        self.run_on("n3", f"{RESTORE} custos-backups --passphrase-file secret")
         self.wait_success(LAPTOP, f"custos host attest {HOST}")
         self.assertEqual(self.run_on(HOST, GET_KEY).stdout, self.key)
         self.assert_fails("n1", f"{CURL} --insecure {AS_OLD_ROOT} "
@@ -241,7 +281,7 @@ cd /etc/systemd/system; cp custos-node.service.d/setup.conf custos-coordinator.s
 for key in {keys}; do if openssl pkey -noout -in $key; then exit 1; fi; done
 systemctl start custos-coordinator""")
         self.wait_success("n3", "custos login --local")
-        self.wait_success(LAPTOP, "custos cluster rekey --yes")
+        self.wait_success(LAPTOP, REKEY_UPGRADED)
         self.run_on("n3", f"""for key in {keys}; do grep -q '^custos protected key' $key; done
 systemctl stop custos-coordinator; {protect} file
 for key in {keys}; do openssl pkey -noout -in $key; done
