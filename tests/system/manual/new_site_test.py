@@ -236,11 +236,13 @@ class NewSite(unittest.TestCase):
     def opens(self, secret, backups="custos-backups"):
         """Returns whether the options `secret` open the newest backup of the cluster on n1."""
         return self.network.machines["n1"].run(
-            f"custos backup verify $(ls -t {backups}/*-cluster.* | head -1) {secret}", check=False).returncode == 0
+            f"custos backup verify $(ls -t {backups}/*-cluster.* | head -1) {secret}",
+            check=False).returncode == 0
 
     def files_with(self, secret):
         return self.network.machines["n1"].run(
-            f"grep -rlF -e '{secret}' /root /etc/custos /var/lib/custos-* /var/log", check=False).stdout.split()
+            f"grep -rlF -e '{secret}' /root /etc/custos /var/lib/custos-* /var/log",
+            check=False).stdout.split()
 
     def test_a_script_says_where_the_recovery_secret_goes(self):
         server = self.network.add("n1")
@@ -259,11 +261,11 @@ class NewSite(unittest.TestCase):
         server.run("custos backup create; custos backup daily; custos backup create --node n1 --out one")
         self.assertEqual(self.files_with(secret), [])
         self.assertEqual(server.run("ls .config/custos").stdout, "context\n")
-        self.assertEqual([one["type"] for one in self.custos("n1", "backup inspect one")["recipients"]], ["p256"])
+        key = self.custos("n1", "backup inspect one")["recipients"]
+        self.assertEqual([one["type"] for one in key], ["p256"])
         server.run(f"echo '{secret}' > secret")
         self.assertTrue(self.opens("--passphrase-file secret"))
 
-        key = self.custos("n1", "backup inspect one")["recipients"]
         for command in init, "backup enable":
             self.assertNotIn("recovery_secret", self.custos("n1", f"{command} --secret-file -"))
             server.run(f"custos {command} --secret-file secret; custos {command} --secret-file moved\n"

@@ -160,7 +160,8 @@ class Year(GuideReader):
         self.copy(LAPTOP, "custos-backups", "n1", "backups")
         self.follow("Restore the site", slice(2))
         self.wait_three_servers()
-        self.assertIn("keeps the changes made since", self.type_line("n1", "custos restore backups --take-over"))
+        self.assertIn("keeps the changes made since",
+                      self.type_line("n1", "custos restore backups --take-over"))
         self.assertEqual(self.follow("Restore the site", slice(2, None)), self.sums["web-1"])
         self.wait_success("web-1", HOURLY_TIMERS)  # The backup has its volumes under the old primary keys.
         self.site.wait_answer("key list --host web-1", lambda keys: all(key["current"] for key in keys))

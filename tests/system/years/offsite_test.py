@@ -101,7 +101,7 @@ custos host quarantine {HOST} on --reason stolen""")
             name, key = (SPARE, "") if command == restore else (LAPTOP, "data.ckek" * ("key" in command))
             refused = self.run_on(name, f"custos {command} {store.url} {key} --credentials key "
                                         "--passphrase-file secret", check=False)
-            self.assertEqual((refused.returncode, "ssh-keyscan" in refused.stderr), (64, True), refused.stderr)
+            self.assertEqual((refused.returncode, "ssh-keyscan" in refused.stderr), (64, True))
         self.assertNotIn("rehearsal-failed", self.codes())
         self.assertIn("writes no backups to", self.run_on(SPARE, f"custos {restore} {opening}").stderr)
         self.run_on(SPARE, "custos backup daily")

@@ -139,7 +139,8 @@ done
 
         # The command dies after it has replaced the secret, and is repeated as it was.
         rekey = "custos cluster rekey --yes --out rekeyed --secret-file new"
-        self.run_on(LAPTOP, f"mkfifo said; {rekey} 2> said &\ngrep --max-count 1 Preparing said; kill -KILL $!")
+        self.run_on(LAPTOP, f"mkfifo said; {rekey} 2> said &\n"
+                            "grep --max-count 1 Preparing said; kill -KILL $!")
         self.wait_success(LAPTOP, rekey)
         self.run_on(LAPTOP, verify.format("rekeyed", "new"))
         self.assert_fails(LAPTOP, verify.format("rekeyed", "old"), "does not open")
