@@ -38,7 +38,8 @@ async<reply> relay_cluster_backup(const rooms& in, call& c,
   body["recipient"] = recipient.key.public_pem();
   // Earlier releases refuse a backup with these parts, so the caller has to ask for them.
   std::string path = "/cluster/v1/backup";
-  for (const char* const part : {"with-register", protocol::with_key_list_parameter})
+  for (const char* const part :
+       {"with-register", protocol::with_key_list_parameter, protocol::sends_receipt_parameter})
     if (c.request.query.contains(part))
       path.append(path.ends_with("=1") ? "&" : "?").append(part).append("=1");
   if (const auto pem = in.known->recovery().public_key;
@@ -58,6 +59,15 @@ async<reply> relay_cluster_backup(const rooms& in, call& c,
 }
 
 } // namespace
+
+async<> relay_backup_receipt(const rooms& in, const call& c, std::string cluster) {
+  CUSTOS_CO_CHECK(require_privilege(c, privilege::manage_users,
+                                    "only its holder can download the backup of a cluster"));
+  CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(cluster));
+  http::call receipt("POST", protocol::cluster_receipts_path, std::string("{}"));
+  CUSTOS_CO_CHECK(co_await nodes.ask_one(std::move(receipt)));
+  co_return result<void>();
+}
 
 void add_cluster_backup_operations(operations& to, const rooms& in) {
   to.act({"POST", "/custos/v1/trust-authority-clusters/{cluster}/backup", "cluster.backup",

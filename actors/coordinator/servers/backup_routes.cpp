@@ -11,7 +11,6 @@
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/printable.hpp"
-#include "messages/config_commands.hpp"
 
 namespace custos::coordinator {
 
@@ -37,6 +36,15 @@ async<reply> back_up_coordinator(const rooms& in, call& c, gateway::backup_recip
   co_return reply(gateway::backup_answer(std::move(file)));
 }
 
+/// With ?cluster=ID, the receipt is also for the backup of that cluster.
+async<> take_backup_receipt(const rooms& in, call& c) {
+  if (const auto cluster = c.request.query.find("cluster"); cluster != c.request.query.end()) {
+    CUSTOS_CO_CHECK(co_await relay_backup_receipt(in, c, cluster->second));
+  }
+  in.count_backup(true);
+  co_return result<void>();
+}
+
 boost::json::object shown_recovery(const rooms& in) {
   const auto setting = in.known->recovery();
   boost::json::array servers;
@@ -52,14 +60,11 @@ boost::json::object shown_recovery(const rooms& in) {
 
 async<> set_recovery_key(const rooms& in, call& c, gateway::backup_recipient key) {
   c.about.object = key.thumbprint;
-  const auto server = c.request.query.find("secret-on");
   co_return in.known->change_recovery([&](recovery_setting& setting) {
     if (std::exchange(setting.public_key, key.key.public_pem()) != key.key.public_pem()) {
       setting.former_secret_on.merge(std::exchange(setting.secret_on, {}));
       setting.last_rehearsal = {};
     }
-    if (server != c.request.query.end() && is_object_name(server->second))
-      setting.secret_on.insert(server->second);
   });
 }
 
@@ -196,10 +201,7 @@ void add_backup_operations(operations& to, const rooms& in) {
          [&in](call& c) { return record_backup_night(in, c); });
   to.act({"POST", "/custos/v1/backup/receipts", "coordinator.backup_stored", p::back_up,
           "Counts a backup that the caller has just stored and read back"},
-         [&in](call&) -> async<> {
-           in.count_backup(true);
-           co_return result<void>();
-         });
+         [&in](call& c) { return take_backup_receipt(in, c); });
   to.act({"POST", "/custos/v1/backup/rehearsals", "coordinator.rehearsed_backup", p::back_up,
           "Records the outcome of `custos backup rehearse`"},
          [&in](call& c) { return record_rehearsal(in, c); });

@@ -74,18 +74,18 @@ export function BackupSteps(): VNode {
   const { authority, may } = useSite();
   const [recipient, setRecipient] = useState("");
   const [cluster, setCluster] = useState<ClusterBackup | undefined>();
-  const [hasCoordinator, setHasCoordinator] = useState(false);
+  const [coordinatorDigest, setCoordinatorDigest] = useState("");
   const [isConfirmed, setConfirmed] = useState(false);
   const [stamp] = useState(() => new Date().toJSON().replace(/[-:]|\.\d+/g, ""));
   function choose(key: string): void {
     setRecipient(key);
     setCluster(undefined);
-    setHasCoordinator(false);
+    setCoordinatorDigest("");
     setConfirmed(false);
   }
   async function fetched(path: string, ...parts: string[]): Promise<Blob> {
     const query = [...parts, "recovery"].map((part) => `with-${part}=1`).join("&");
-    return (await send("POST", `${path}/backup?${query}`, { recipient })).blob();
+    return (await send("POST", `${path}/backup?${query}&sends-receipt=1`, { recipient })).blob();
   }
   async function ofCluster(): Promise<Blob> {
     const providers = may("TrustedAdmin.ReadKMSTrust")
@@ -98,8 +98,8 @@ export function BackupSteps(): VNode {
   }
   async function ofCoordinator(): Promise<Blob> {
     const file = await fetched(OURS, "principal");
-    await checkedDigest(file);
-    setHasCoordinator(true);
+    setCoordinatorDigest(await checkedDigest(file));
+    setConfirmed(false);
     return file;
   }
   return (
@@ -107,7 +107,7 @@ export function BackupSteps(): VNode {
       <Step title="Choose your backup key" isDone={!!recipient}>
         <BackupKey choose={choose} />
       </Step>
-      <Step title="Download both files" isDone={!!cluster && hasCoordinator}>
+      <Step title="Download both files" isDone={!!cluster && !!coordinatorDigest}>
         {recipient && (
           <>
             <div class="row">
@@ -127,7 +127,13 @@ export function BackupSteps(): VNode {
         )}
       </Step>
       <Step title="Confirm the saved backup" isDone={isConfirmed}>
-        {cluster && !isConfirmed && <Confirmation of={cluster} confirmed={() => setConfirmed(true)} />}
+        {cluster && coordinatorDigest && !isConfirmed && (
+          <Confirmation
+            of={cluster}
+            coordinatorDigest={coordinatorDigest}
+            confirmed={() => setConfirmed(true)}
+          />
+        )}
       </Step>
     </ol>
   );
@@ -149,8 +155,8 @@ function BackupKey({ choose }: { choose(recipient: string): void }): VNode {
   return (
     <>
       <p class="muted">
-        Only this key opens the backup, and it never leaves your browser. If you have none, create one, and
-        then choose the saved file.
+        This key opens the backup, and so does the site's recovery secret if it has one. The key never leaves
+        your browser. If you have none, create one, and then choose the saved file.
       </p>
       <div class="filters" onInput={read}>
         <Field name="key" label="Key file" type="file" />
@@ -169,22 +175,36 @@ function BackupKey({ choose }: { choose(recipient: string): void }): VNode {
   );
 }
 
-function Confirmation({ of, confirmed }: { of: ClusterBackup; confirmed(): void }): VNode {
+/** A restore needs both files, so the backup counts only once both have been read back. */
+function Confirmation({
+  of,
+  coordinatorDigest,
+  confirmed,
+}: {
+  of: ClusterBackup;
+  coordinatorDigest: string;
+  confirmed(): void;
+}): VNode {
   const { authority } = useSite();
   const waiting = waitingIn(of.providers);
   async function compare(form: FormData): Promise<VNode> {
-    if ((await checkedDigest(form.get("file") as File)) !== of.digest)
-      throw new Error(
-        "This is a different backup. Choose the file of keys and settings that you downloaded last.",
-      );
+    for (const [name, digest, content] of [
+      ["cluster", of.digest, "keys and settings"],
+      ["coordinator", coordinatorDigest, "hosts and people"],
+    ] as const)
+      if ((await checkedDigest(form.get(name) as File)) !== digest)
+        throw new Error(
+          `This is a different backup. Choose the file of ${content} that you downloaded last.`,
+        );
     return (
       <p class="notice good">
-        The saved file is complete.{" "}
+        The saved backup is complete.{" "}
         {waiting.length > 0 ? `It has the new keys of ${namesOf(waiting)}.` : "No key was waiting for it."}
       </p>
     );
   }
   async function confirm(): Promise<void> {
+    await call("POST", `${OURS}/backup/receipts?cluster=${step(authority)}`, {});
     for (const one of waiting)
       await call(
         "POST",
@@ -207,7 +227,8 @@ function Confirmation({ of, confirmed }: { of: ClusterBackup; confirmed(): void 
         done="Confirmed the backup."
       >
         <p>A new primary key takes effect once you have confirmed a backup of it.</p>
-        <Field name="file" label="The file of keys and settings" type="file" />
+        <Field name="cluster" label="The file of keys and settings" type="file" />
+        <Field name="coordinator" label="The file of hosts and people" type="file" />
       </Action>
     </div>
   );
