@@ -16,15 +16,15 @@ let diskKey = "";
 
 async function backUp(page: Page) {
   await page.getByLabel("Key file").setInputFiles(backupKey);
-  const files = {
-    cluster: await download(page, "Keys and settings"),
-    coordinator: await download(page, "Hosts and people"),
-  };
+  const cluster = await download(page, "Keys and settings");
+  await expect(button(page, "Confirm")).toHaveCount(0);
+  const files = { cluster, coordinator: await download(page, "Hosts and people") };
   const dialog = await begin(page, "Confirm");
-  await dialog.getByLabel("The file of keys and settings").setInputFiles(files.coordinator);
+  await dialog.getByLabel("The file of keys and settings").setInputFiles(files.cluster);
+  await dialog.getByLabel("The file of hosts and people").setInputFiles(files.cluster);
   await expect(dialog.getByRole("alert")).toContainText("a different backup");
   await expect(button(dialog, "Confirm")).toBeDisabled();
-  await dialog.getByLabel("The file of keys and settings").setInputFiles(files.cluster);
+  await dialog.getByLabel("The file of hosts and people").setInputFiles(files.coordinator);
   await expect(dialog).toContainText("It has the new keys of vault");
   await finish(dialog, "Confirm");
   return files;
@@ -48,7 +48,17 @@ test("finish a native provider, its rotation and their backups", async ({ page, 
   await page.getByRole("link", { name: "Overview" }).click();
   await expect(page.getByText("vault needs attention: the rotation waits for a backup")).toBeVisible();
   await page.getByRole("link", { name: "Backup", exact: true }).click();
+  await expect(page.getByText("and so does the site's recovery secret")).toBeVisible();
+  const counted = async () =>
+    JSON.parse(await site.ask("custos", "--json", "cluster", "status", "--node", "n1"));
+  const before = (await counted()).last_backup;
+  await page.getByLabel("Key file").setInputFiles(backupKey);
+  await download(page, "Keys and settings");
+  expect((await counted()).last_backup).toBe(before);
+  await page.reload();
   const files = await backUp(page);
+  const after = await counted();
+  expect(after.last_stored_backup).toBe(after.last_backup);
   await expect(card(page, "State")).toContainText(/Last backup.*(just now|minute).*none/);
   const nightly = card(page, "Nightly backups");
   await expect(nightly).toContainText(/make no backups.*no destination.*none is recorded/);
