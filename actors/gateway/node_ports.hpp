@@ -17,6 +17,7 @@
 #include "messages/kmip/requests.hpp"
 #include "messages/local.hpp"
 #include "messages/protocol/backup_night.hpp"
+#include "messages/protocol/cluster_report.hpp"
 #include "messages/protocol/era/era.hpp"
 #include "messages/protocol/keyprovider/register/own_keys.hpp"
 #include "messages/protocol/keyprovider/use_table.hpp"
@@ -241,6 +242,7 @@ struct node_ports {
   std::function<std::vector<std::string>()> not_in_backup = [] {
     return std::vector<std::string>();
   };
+  std::optional<protocol::key_file_report> node_key_file; ///< This is set if the key is in a file.
   /// The outcome of this server's last daily backup, if no coordinator has received it.
   std::function<std::optional<protocol::backup_night>()> unreported_night = [] {
     return std::nullopt;

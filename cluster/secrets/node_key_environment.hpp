@@ -13,6 +13,9 @@ inline constexpr std::string_view key_file_warning =
     "has every secret of the cluster. Keep it in a TPM, a systemd credential or a passphrase: "
     "custos cluster rotate-node-key";
 
+/// This empty file in a node's data directory shows that `--node-key file` was given.
+inline constexpr std::string_view key_file_choice_name = "node-key-file-chosen";
+
 /// With the credentials that systemd gave to this process (systemd.exec(5)).
 node_key_access node_key_access_of(const std::string& tcti, const std::string& passphrase_file);
 

@@ -31,6 +31,12 @@ inline bool keeps_empty(const reported_node& node, const void* member) {
   return member != &node.url && member != &node.certificate_expires;
 }
 
+struct key_file_report {
+  bool is_chosen = false; ///< An administrator has asked for it with `--node-key file`.
+  bool has_tpm = false;   ///< The machine has a TPM that could protect the key.
+};
+BOOST_DESCRIBE_STRUCT(key_file_report, (), (is_chosen, has_tpm))
+
 struct cluster_report {
   std::string cluster_id, cluster_name, node;
   std::uint64_t id = 0;
@@ -57,13 +63,16 @@ struct cluster_report {
   std::optional<bool> has_ended_era; ///< A restore or a recovery has gone on without this node.
   /// The ids of the site's other eras that have not been ended, if there are any.
   std::optional<std::vector<std::string>> rival_eras;
+  std::optional<std::vector<std::string>> ended_eras; ///< Those that the node's era has ended.
+  std::optional<key_file_report> node_key_file;       ///< This is set if the node key is in a file.
 };
 BOOST_DESCRIBE_STRUCT(cluster_report, (),
                       (cluster_id, cluster_name, node, id, role, leader, term, committed_index,
                        applied_index, revision, fingerprint, state_hash, version, common_version,
                        problem, log, log_moves, log_problem, members, serving_problem,
                        disk_free_percent, last_backup, data_keys, last_stored_backup, time,
-                       unreported_night, not_in_backup, era, has_ended_era, rival_eras))
+                       unreported_night, not_in_backup, era, has_ended_era, rival_eras, ended_eras,
+                       node_key_file))
 inline bool keeps_empty(const cluster_report& report, const void* member) {
   return member != &report.serving_problem && member != &report.last_backup &&
          member != &report.data_keys && member != &report.last_stored_backup &&

@@ -6,6 +6,7 @@
 #include "cluster/config/config_preview.hpp"
 #include "cluster/config/key_list_writes.hpp"
 #include "cluster/earlier/dated_certificates.hpp"
+#include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/document.hpp"
@@ -205,6 +206,12 @@ gateway::node_ports node_process::ports() {
   p.local_certificates = watch_etcd_certificates(options.etcd, first_identity.name);
   p.last_backup = [this] { return backed_up->at(); };
   p.not_in_backup = [this] { return in_backup->lacking(*config->load()); };
+  // The unit hides /dev from a node that does not use the TPM, but not /sys.
+  if (std::error_code unreadable; store->key_choice().source == cluster::node_key_source::file)
+    p.node_key_file = {
+        .is_chosen = std::filesystem::exists(
+            std::filesystem::path(options.data_dir) / cluster::key_file_choice_name, unreadable),
+        .has_tpm = std::filesystem::exists("/sys/class/tpmrm/tpmrm0", unreadable)};
   p.unreported_night = [this] { return backed_up->unreported_night(); };
   p.last_stored_backup = [this] { return backed_up->stored_at(); };
   p.count_backup = std::bind_front(&node_process::count_backup, this);

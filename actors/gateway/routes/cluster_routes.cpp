@@ -166,6 +166,7 @@ async<http::response> show_cluster(const node_ports& ports, const routed_request
     out.serving_problem = "its disk is full. Delete files, or run `custos audit archive`";
   if (share)
     out.disk_free_percent = static_cast<std::int64_t>(*share * 100);
+  out.node_key_file = ports.node_key_file;
   out.last_backup = ports.last_backup();
   out.last_stored_backup = ports.last_stored_backup();
   out.unreported_night = ports.unreported_night();
@@ -174,6 +175,8 @@ async<http::response> show_cluster(const node_ports& ports, const routed_request
   const auto era = ports.era();
   if (era.facts.number != 0)
     out.era = era.facts.number;
+  if (!era.facts.ended.empty())
+    out.ended_eras = era.facts.ended;
   if (!era.rivals.empty())
     out.rival_eras.emplace(era.rivals.begin(), era.rivals.end());
   if (era.has_ended) {
