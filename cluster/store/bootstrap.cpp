@@ -134,6 +134,8 @@ result<initialized> init_cluster(const init_options& options) {
   CUSTOS_TRY(const auto key, entry_for_credentials(administrator, "init",
                                                    options.stores_login ? options.node_name : ""));
   const key_policy policy{.closed = true};
+  attestation_settings settings;
+  settings.open_enrolment = false;
   config_state state;
   for (const auto& command :
        {principal_command(std::string(first_administrator), role::administrator, "init"),
@@ -141,6 +143,10 @@ result<initialized> init_cluster(const init_options& options) {
         config_command{.kind = object_kind::key_policy,
         .name = policy.name,
         .document = write_object(policy),
+        .actor = "init"},
+        config_command{.kind = object_kind::settings,
+        .name = "settings",
+        .document = write_object(settings),
         .actor = "init"}}) {
     CUSTOS_TRY(const auto change, state.plan(command));
     state.commit(change);

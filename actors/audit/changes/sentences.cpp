@@ -136,6 +136,7 @@ constexpr action_phrase action_phrases[] = {
     {"BaseImages.import", "imported", "import", "an image into {}"},
     {"BaseImages.update", "changed", "change", "image {}"},
     {"BaseImages.delete", "deleted", "delete", "image {}"},
+    {"Settings.closeEnrolment", "closed", "close", "the enrolment of {}"},
     {"BaseImages.retire", "retired", "retire", "the unused image {}"},
     {"HostGroups.create", "created", "create", "a host group in {}"},
     {"HostGroups.update", "changed", "change", "host group {}"},
