@@ -4,13 +4,37 @@
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/people/accounts.hpp"
 #include "adapters/process/password_input.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/coordinator/group/data_folder.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
+#include <cstdlib>
 #include <filesystem>
 #include <iostream>
+#include <unistd.h>
 
 namespace custos::runtime {
+
+namespace {
+
+/// Passes with --yes or CUSTOS_YES=1, or if a person at a terminal agrees.
+result<void> agree_on_new_password(bool yes, const std::string& effect) {
+  const char* const variable = std::getenv("CUSTOS_YES");
+  if (yes || (variable != nullptr && std::string_view(variable) == "1"))
+    return {};
+  if (::isatty(STDIN_FILENO) != 0) {
+    std::cerr << effect << " Type yes to continue:\n";
+    std::string answer;
+    std::getline(std::cin, answer);
+    if (text::lower_case(text::trimmed(answer, " \t\r")) == "yes")
+      return {};
+  }
+  return field_error(errc::invalid_argument, "--yes",
+                     effect + " Nothing has changed. To proceed, add --yes");
+}
+
+} // namespace
 
 offline_user_commands::offline_user_commands(program& app) {
   auto* const group = app.app().add_subcommand(
@@ -32,6 +56,7 @@ offline_user_commands::offline_user_commands(program& app) {
       ->delimiter(',')
       ->required();
   set_password_ = command("set-password", "Set the password of a user");
+  set_password_->add_flag("--yes", yes_, "Confirm the change; a terminal asks instead");
 }
 
 result<void> offline_user_commands::change(const std::string& data_dir) const {
@@ -51,13 +76,23 @@ result<void> offline_user_commands::change(const std::string& data_dir) const {
   CUSTOS_CHECK(coordinator::check_new_password(password.reveal_secret()));
   CUSTOS_TRY(auto record, coordinator::record_of(password.reveal_secret()));
   const auto now = system_clock_source()();
-  CUSTOS_TRY(auto log, audit::audit_log::open(directory / "audit", now));
   const bool adds = add_->parsed();
   // This command is the last way in, so it also replaces a second factor, which may be lost.
   std::optional<coordinator::second_factor> factor;
-  if (const auto known = users->user(name_);
-      users->requires_second_factor() || (known && known->factor))
+  const auto known = users->user(name_);
+  if (users->requires_second_factor() || (known && known->factor))
     factor = coordinator::new_second_factor();
+  if (known) {
+    CUSTOS_TRY(const bool is_same,
+               coordinator::is_password(known->password, password.reveal_secret()));
+    if (is_same && (adds ? std::ranges::is_permutation(known->roles, roles_) : !factor))
+      return {};
+    if (!adds)
+      CUSTOS_CHECK(agree_on_new_password(yes_, "This ends the current password " +
+                                                   std::string(factor ? "and second factor " : "") +
+                                                   "of " + name_ + "."));
+  }
+  CUSTOS_TRY(auto log, audit::audit_log::open(directory / "audit", now));
   auto done = adds ? users->add({name_, roles_, std::move(record), now, now, false, factor})
                    : users->set_password(name_, std::move(record), now, factor);
   if (done && factor)

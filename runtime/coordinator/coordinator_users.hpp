@@ -26,6 +26,7 @@ private:
   std::string name_;
   std::vector<std::string> roles_;
   std::string password_file_;
+  bool yes_ = false;
 };
 
 } // namespace custos::runtime

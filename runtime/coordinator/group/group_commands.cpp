@@ -3,6 +3,7 @@
 #include "runtime/coordinator/group/admission.hpp"
 
 #include <csignal>
+#include <filesystem>
 #include <iostream>
 
 namespace custos::runtime {
@@ -17,8 +18,13 @@ result<void> join_and_report(const coordinator_options& options, const std::stri
 }
 
 result<void> separate_and_report(const coordinator_options& options) {
-  if (!belongs_to_group(options.data_dir))
-    return field_error(errc::not_found, options.data_dir, "this coordinator has no group");
+  if (!belongs_to_group(options.data_dir)) {
+    if (std::error_code unreadable;
+        !std::filesystem::exists(std::filesystem::path(options.data_dir) / "db", unreadable))
+      return field_error(errc::not_found, options.data_dir, "this holds no coordinator");
+    std::cerr << "This is a single coordinator already.\n";
+    return {};
+  }
   CUSTOS_CHECK(prepare_data_folder(options.data_dir));
   auto last = leave_group(options.data_dir);
   if (!last && last.failure().code == errc::unavailable)
