@@ -14,12 +14,14 @@
 #include "cli/cluster/site_backup.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/disaster/earlier_eras.hpp"
+#include "cli/disaster/restore_purpose.hpp"
 #include "cli/disaster/restored_keys.hpp"
 #include "cli/hosts/changed_names.hpp"
 #include "cli/inputs.hpp"
 #include "cli/readable.hpp"
 #include "cli/session.hpp"
 #include "cli/setup/context.hpp"
+#include "cli/setup/local_server.hpp"
 #include "cli/warn.hpp"
 #include "cluster/backup/restore.hpp"
 #include "cluster/secrets/data_key_rotation.hpp"
@@ -197,7 +199,7 @@ struct restore_arguments {
   node_key_arguments node_key;
   std::string admin_dir;
   std::string admin_name;
-  bool takes_over = false;
+  restore_purpose purpose;
 };
 
 /// Returns the name for the new certificate. Without `wanted`, that is the first administrator or,
@@ -236,22 +238,33 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
                        "expected a value: the backup is of a trust authority cluster");
   backup::restore_options options;
   options.data_dir = a.data_dir;
-  options.era = era_following(
-      {{about.cluster_id, about.history ? about.history->era : protocol::era_facts()}},
-      a.takes_over);
+  if (a.purpose.is_trial)
+    CUSTOS_CHECK(make_trial_cluster(content));
+  else
+    options.era = era_following(
+        {{about.cluster_id, about.history ? about.history->era : protocol::era_facts()}});
   options.node.name = a.node_name;
   options.node.cluster_address = a.cluster_address;
-  CUSTOS_TRY(options.node_key, node_key_request_of(a.node_key));
+  CUSTOS_TRY(options.node_key, new_node_key_request(a.node_key));
   runtime::sort_addresses(a.addresses, options.node.dns_names, options.node.ip_addresses);
   cluster::client_credentials issued;
   std::string administrator;
   if (!a.admin_dir.empty()) {
     CUSTOS_TRY(administrator, choose_administrator(content, a.admin_name));
+  }
+  CUSTOS_CHECK(
+      a.purpose.require(s, "This restores " + about.name + " as of " + about.created +
+                               ". Its earlier nodes stop for good when they learn of it."));
+  if (!a.admin_dir.empty()) {
     CUSTOS_CHECK(prepare_folder(a.admin_dir, administrator));
     CUSTOS_TRY(issued, issue_for_restore(content, administrator));
   }
+  if (!cluster::is_initialized(a.data_dir))
+    CUSTOS_CHECK(allow_tpm_for_node(a.data_dir, options.node_key.choice));
   CUSTOS_TRY(const auto keys, backup::restore_cluster(options, content));
-  warn_of_key_file(s, options.node_key.choice);
+  note_key_file(s, a.data_dir, options.node_key.choice);
+  if (a.purpose.is_trial)
+    warn_of_trial();
   bj::object shown{{"cluster_id", keys.cluster_id},
                    {"earlier_cluster_id", content.keys.cluster_id},
                    {"node", a.node_name},
@@ -274,7 +287,8 @@ result<bj::object> restore_backup(session& s, const restore_arguments& a) {
   if (const auto* const content = std::get_if<backup::cluster_content>(&opened.content))
     return restore_whole_cluster(s, a, *content, opened.head.about);
   if (!a.node_name.empty() || !a.addresses.empty() || !a.cluster_address.empty() ||
-      !a.admin_dir.empty())
+      !a.admin_dir.empty() || a.purpose.takes_over || a.purpose.is_trial || a.node_key.is_chosen ||
+      !a.node_key.pcrs.empty() || !a.node_key.passphrase_file.empty())
     return field_error(errc::invalid_argument, "--node-name",
                        "expected --data-dir only: the backup is of a coordinator");
   const auto& content = *std::get_if<backup::coordinator_content>(&opened.content);
@@ -363,13 +377,13 @@ void add_restorers(command_set& commands, CLI::App* group) {
       "--cluster-address", r.cluster_address,
       "host:port at which other nodes reach this one; default: the first address, port 7443");
   add_node_key_choice(restore, r.node_key);
-  restore->add_flag("--take-over", r.takes_over,
-                    "End the era of the old cluster, so that its nodes stop if they return");
+  r.purpose.add_to(restore);
   add_folder(restore, "--admin-dir", r.admin_dir,
              "Folder for a new administrator certificate; default: none is created");
-  restore->add_option(
-      "--admin-name", r.admin_name,
-      "Name of the administrator; default: admin, or else the only one of the backup");
+  restore
+      ->add_option("--admin-name", r.admin_name,
+                   "Name of the administrator; default: admin, or else the only one of the backup")
+      ->needs("--admin-dir");
 
   const auto [put, o] =
       commands.command(group, "restore-object",

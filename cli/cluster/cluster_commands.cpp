@@ -7,6 +7,7 @@
 #include "cli/cluster/admission.hpp"
 #include "cli/cluster/cluster_status.hpp"
 #include "cli/cluster/credentials.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/cluster/log_commands.hpp"
 #include "cli/cluster/node_key_options.hpp"
 #include "cli/cluster/node_names.hpp"
@@ -57,13 +58,15 @@ result<bj::object> make_first_node(session& s, const init_arguments& a) {
     init.node_name = runtime::machine_name();
   runtime::sort_addresses(runtime::addresses_or_own(a.addresses), init.dns_names,
                           init.ip_addresses);
-  CUSTOS_TRY(init.node_key, node_key_request_of(a.node_key));
+  CUSTOS_TRY(init.node_key, new_node_key_request(a.node_key));
   CUSTOS_CHECK(prepare_folder(a.admin_dir, admin));
+  if (!cluster::is_initialized(a.data_dir))
+    CUSTOS_CHECK(allow_tpm_for_node(a.data_dir, init.node_key.choice));
   CUSTOS_TRY(const auto made, cluster::init_cluster(init));
   CUSTOS_CHECK(write_credentials(a.admin_dir, admin, made.administrator.certificate_pem,
                                  made.administrator.private_key_pem));
   CUSTOS_CHECK(write_authority(s, a.admin_dir, made.administrator.ca_pem));
-  warn_of_key_file(s, init.node_key.choice);
+  note_key_file(s, a.data_dir, init.node_key.choice);
   return bj::object{{"cluster_id", made.cluster_id},
                     {"administrator", a.admin_dir + "/" + admin + ".crt"},
                     {"private_key", a.admin_dir + "/" + admin + ".key"},
@@ -139,9 +142,8 @@ result<std::string> request_with_given_ca(session& s, const cluster::join_attemp
 }
 
 result<bj::object> join_cluster(session& s, const join_arguments& a) {
-  CUSTOS_TRY(auto how, node_key_request_of(a.node_key));
-  if (a.replace && !a.node_key.is_chosen && cluster::is_initialized(a.data_dir))
-    CUSTOS_CHECK(keep_node_key_choice(a.data_dir, how));
+  CUSTOS_TRY(const auto how, a.replace ? replacing_node_key_request(a.data_dir, a.node_key)
+                                       : new_node_key_request(a.node_key));
   // The cluster removes the old member as soon as it admits the replacement.
   if (a.replace && cluster::is_initialized(a.data_dir))
     CUSTOS_CHECK(cluster::check_stopped(a.data_dir));
@@ -156,11 +158,12 @@ result<bj::object> join_cluster(session& s, const join_arguments& a) {
   if (!attempt)
     return attempt.failure();
   CUSTOS_CHECK(cluster::rehearse_node_store(a.data_dir, a.replace, how));
+  CUSTOS_CHECK(allow_tpm_for_node(a.data_dir, how.choice));
   CUSTOS_TRY(const auto answer, s.options().ca.empty() ? request_admission(s, *attempt)
                                                        : request_with_given_ca(s, *attempt));
   CUSTOS_CHECK(cluster::accept_join_answer(a.data_dir, *attempt, answer,
                                            runtime::system_clock_source()(), how));
-  warn_of_key_file(s, how.choice);
+  note_key_file(s, a.data_dir, how.choice);
   return bj::object{{"node", request.name}, {"data_dir", a.data_dir}};
 }
 
@@ -177,6 +180,10 @@ result<bj::value> call_node(session& s, const member_arguments& a) {
 
 /// Makes the node leave. Returns the next steps for a person, and the node's last status otherwise.
 result<bj::value> leave_cluster(session& s, const member_arguments& a) {
+  CUSTOS_TRY(const auto status, read_cluster_report(s, a.node));
+  CUSTOS_CHECK(require_consent(
+      s, "The node " + status.node +
+             " then gives out no more keys, and can return only with a new token."));
   CUSTOS_TRY(auto answer, call_node(s, a));
   if (!is_for_people(s))
     return answer;
@@ -191,6 +198,18 @@ result<bj::value> rotate_data_key(session& s, const member_arguments& a) {
 
 result<bj::value> remove_node(session& s, const member_arguments& a) {
   CUSTOS_TRY(const auto url, chosen_node(s, a.node, a.name));
+  CUSTOS_TRY(const auto current, s.ask_node(url, "GET", protocol::cluster_report_path, {},
+                                            {{"Custos-Consistency", "linearizable"}}));
+  const auto before = protocol::decode<protocol::cluster_report>(json::object_in(current));
+  const auto leaving = std::ranges::find(before.members, a.name, &protocol::reported_node::node);
+  if (leaving == before.members.end()) {
+    s.warn("no node is named " + a.name +
+           ", so nothing has changed. `custos cluster status` lists them");
+    return is_for_people(s) ? bj::value() : current;
+  }
+  CUSTOS_CHECK(require_consent(
+      s, "The node " + a.name + (leaving->is_up() ? ", which is running," : "") +
+             " then gives out no more keys, and can return only with a new token."));
   CUSTOS_TRY(auto answer, s.ask_node(url, "DELETE", "/cluster/v1/members/" + segment(a.name)));
   if (!is_for_people(s))
     return answer;
@@ -225,9 +244,11 @@ void add_member_commands(command_set& commands, CLI::App* group) {
         ->required(std::string_view(node_help) != any_node_help);
     return made;
   };
-  add("leave", "Remove a running node from the cluster; stop it afterwards",
-      "Name or URL of the node that leaves", leave_cluster)
-      .arguments.call = "leave";
+  const auto [leave, leaving] =
+      add("leave", "Remove a running node from the cluster; stop it afterwards",
+          "Name or URL of the node that leaves", leave_cluster);
+  leaving.call = "leave";
+  add_yes_flag(leave);
   add("renew-certificate", "Give a running node a new key and certificate; it needs no restart",
       "Name or URL of the node", call_node)
       .arguments.call = "certificate/renew";
@@ -237,6 +258,7 @@ void add_member_commands(command_set& commands, CLI::App* group) {
       add("remove", "Remove a lost node; its certificate is no longer accepted", any_node_help,
           remove_node);
   remove->add_option("NAME", removed.name, "Name of the node")->required();
+  add_yes_flag(remove);
   const auto [transfer, next] =
       add("transfer", "Make another node the leader", any_node_help, transfer_leadership);
   transfer->add_option("NAME", next.name, "Name of the new leader")->required();
@@ -247,7 +269,7 @@ result<bj::value> enable_cluster(session& s) {
 }
 
 result<bj::value> disable_cluster(session& s) {
-  return change_with_consent(s, "PATCH", contract_authority(s), bj::object{{"state", "DISABLE"}});
+  return s.ask("PATCH", contract_authority(s), bj::object{{"state", "DISABLE"}});
 }
 
 result<void> remediate_cluster(session& s) {
@@ -278,7 +300,7 @@ struct certificate_arguments {
   std::string out_dir = ".";
 };
 
-/// Returns the role that the name has, or "administrator" for a new name.
+/// Returns the role that the name has, or nullopt for a new name.
 result<std::optional<std::string>> current_role(session& s, const std::string& node,
                                                 const std::string& name) {
   const auto stored = protocol::decoded<protocol::stored_document>(
@@ -302,13 +324,21 @@ std::optional<std::string> role_at_coordinator(session& s, const std::string& na
 }
 
 result<bj::object> make_certificate(session& s, const certificate_arguments& a) {
-  CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
   CUSTOS_TRY(const auto url, chosen_node(s, a.node));
   CUSTOS_TRY(const auto before, current_role(s, url, a.name));
+  // A coordinator works with no other role.
+  if (!before && a.role.empty() && a.name != coordinator_principal)
+    return field_error(
+        errc::invalid_argument, "--role",
+        a.name +
+            " is a new name. Add --role auditor, or --role administrator if it may do everything");
   const auto role = a.role.empty() ? before.value_or("administrator") : a.role;
   if (before && *before != role)
-    s.warn("this also makes the existing keys of " + a.name + " those of an " + role +
-           " at the nodes. To end them, run `custos admin remove " + a.name + "` first");
+    CUSTOS_CHECK(require_consent(
+        s, "This also makes the existing keys of " + a.name + " those of an " + role +
+               " at the nodes. To end them instead, run `custos admin remove " + a.name +
+               "` first."));
+  CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
   CUSTOS_TRY(const auto issued, issue_credentials(s, url, a.name, role));
   CUSTOS_CHECK(write_credentials(a.out_dir, a.name, issued.certificate, issued.private_key));
   bj::object out{{"certificate", a.out_dir + "/" + a.name + ".crt"},
@@ -397,7 +427,8 @@ void add_cluster_commands(command_set& commands) {
       "Create a client certificate for an administrator, auditor or coordinator", make_certificate);
   issue->add_option("--name", i.name, "Common name of the certificate")->required();
   add_choice(issue, "--role", i.role, {"administrator", "auditor"},
-             "Role of its owner; default: the role that the name has, or administrator");
+             "Role of its owner, which a new name needs unless it is coordinator");
+  add_yes_flag(issue);
   issue->add_option("--node", i.node, any_node_help);
   add_folder(issue, "--out-dir", i.out_dir, "Folder for NAME.crt and NAME.key")
       ->capture_default_str();

@@ -4,9 +4,12 @@
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
+#include "cli/confirm.hpp"
 #include "cli/earlier/old_coordinator_keys.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cluster/config/common_version.hpp"
 
+#include <algorithm>
 #include <thread>
 
 namespace custos::cli {
@@ -22,7 +25,6 @@ struct use_log_arguments {
   std::string to;
   std::string node;
   bool recovers = false;
-  bool yes = false;
 };
 
 /// A node that cannot use etcd would stop following the configuration after the move.
@@ -42,17 +44,16 @@ result<void> check_nodes_reach_etcd(session& s, const protocol::cluster_report& 
 }
 
 /// A node that is not connected may have changes that the recovering one lacks.
-result<void> check_nodes_are_connected(const protocol::cluster_report& status) {
+result<void> agree_on_absent_nodes(const session& s, const protocol::cluster_report& status) {
   std::string away;
   for (const auto& member : status.members)
     if (!member.is_up())
       away += (away.empty() ? "" : ", ") + member.node;
   if (away.empty())
     return {};
-  return make_error(errc::revision_conflict,
-                    "nothing was changed, because these nodes are not connected: " + away +
-                        ". Their later changes would be lost, and they would have to be replaced. "
-                        "Start them, or add --yes if they are gone");
+  return require_consent(s, "These nodes are not connected: " + away +
+                                ". Unless you start them first, their later changes are lost, and "
+                                "they have to be replaced.");
 }
 
 /// Returns the status of the cluster. A move to etcd needs each node's URL and version, so it waits
@@ -73,9 +74,9 @@ result<bj::value> move_node_log(session& s, const use_log_arguments& a) {
   CUSTOS_TRY(const auto before, status_before_move(s, a));
   if (before.log.empty())
     return make_error(errc::unsupported, "this node has no support for etcd. Upgrade all nodes");
-  const bool moves = a.recovers || before.log != a.to;
-  if (a.recovers && !a.yes)
-    CUSTOS_CHECK(check_nodes_are_connected(before));
+  const bool moves = before.log != a.to || (a.recovers && before.log == "etcd");
+  if (moves && a.recovers)
+    CUSTOS_CHECK(agree_on_absent_nodes(s, before));
   if (moves && !a.recovers && a.to == "etcd")
     CUSTOS_CHECK(check_nodes_reach_etcd(s, before));
   if (moves)
@@ -95,7 +96,9 @@ result<bj::value> move_node_log(session& s, const use_log_arguments& a) {
 }
 
 result<bj::value> move_coordinator_log(session& s, const use_log_arguments& a) {
-  CUSTOS_CHECK(s.ask("GET", coordinators_route));
+  CUSTOS_TRY(const auto group, read_coordinators(s));
+  if (group.log == a.to && group.log_problem.empty())
+    return bj::value(bj::object{{"log", a.to}});
   return keep_trying(s, [&]() -> result<bj::value> {
     CUSTOS_CHECK(
         s.ask("POST", std::string("/api/custos/v1/coordinator-log"), bj::object{{"to", a.to}}));
@@ -124,6 +127,12 @@ void add_log_argument(CLI::App* command, std::string& to) {
 }
 
 result<void> remove_coordinator(session& s, const std::string& name) {
+  CUSTOS_TRY(const auto group, read_coordinators(s));
+  if (!std::ranges::contains(group.coordinators, name, &protocol::listed_coordinator::name)) {
+    s.warn("no coordinator is named " + name +
+           ", so nothing has changed. `custos coordinator list` lists them");
+    return {};
+  }
   CUSTOS_CHECK(s.ask_and_warn("DELETE", std::string(coordinators_route) + "/" + segment(name)));
   return {};
 }
@@ -144,7 +153,7 @@ void add_log_commands(command_set& commands, CLI::App* cluster) {
   nodes->add_flag(
       "--recover", a.recovers,
       "Continue from this node's copy of the log, because etcd is lost or was restored");
-  nodes->add_flag("--yes", a.yes, "Recover even if other nodes are not connected");
+  add_yes_flag(nodes);
 
   auto* const group = commands.group("coordinator", "Coordinators that take over from each other");
   commands.command(group, "list", "List the coordinators, and show which one is active",
@@ -154,6 +163,7 @@ void add_log_commands(command_set& commands, CLI::App* cluster) {
       "Remove a coordinator that is lost or has been stopped, and withdraw its key",
       remove_coordinator);
   remove->add_option("name", name, "Its name, as `custos coordinator list` shows it")->required();
+  add_yes_flag(remove);
   add_withdraw_old_keys_command(commands, group);
   const auto [coordinators, c] =
       commands.command(group, "use-log", "Move the coordinators' replicated log to etcd or back",

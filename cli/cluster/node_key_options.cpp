@@ -1,5 +1,6 @@
 #include "cli/cluster/node_key_options.hpp"
 
+#include "adapters/files/files.hpp"
 #include "cli/readable.hpp"
 #include "cluster/secrets/node_key_detail.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
@@ -23,7 +24,7 @@ result<boost::json::object> rotate_node_key(session& s, const rotate_node_key_ar
   auto present = next.access;
   present.passphrase_file = a.present_passphrase_file;
   CUSTOS_CHECK(cluster::rotate_node_key(a.data_dir, present, next));
-  warn_of_key_file(s, next.choice);
+  note_key_file(s, a.data_dir, next.choice);
   return boost::json::object{{"data_dir", a.data_dir}, {"node_key", text_of(next.choice)}};
 }
 
@@ -40,7 +41,8 @@ void add_node_key_choice(CLI::App* command, node_key_arguments& a) {
   command
       ->add_option("--node-key", a.source,
                    "Protection of the node's secrets: tpm, credential:NAME, passphrase, or file, "
-                   "which does not protect against someone who has the disk")
+                   "which does not protect against someone who has the disk. A machine without a "
+                   "TPM needs this option")
       ->each([&a](const std::string&) { a.is_chosen = true; })
       ->capture_default_str();
   command->add_option(
@@ -61,17 +63,44 @@ result<cluster::node_key_request> node_key_request_of(const node_key_arguments& 
   return out;
 }
 
-result<void> keep_node_key_choice(const std::string& data_dir, cluster::node_key_request& request) {
+result<cluster::node_key_request> new_node_key_request(const node_key_arguments& a) {
+  CUSTOS_TRY(auto out, node_key_request_of(a));
+  const auto source = out.choice.source;
+  if (source != cluster::node_key_source::passphrase && !a.passphrase_file.empty())
+    return field_error(errc::invalid_argument, "--node-key-passphrase-file",
+                       "this option needs --node-key passphrase");
+  constexpr std::string_view device = "device:";
+  if (std::error_code unreadable;
+      source == cluster::node_key_source::tpm && a.tcti.starts_with(device) &&
+      !std::filesystem::exists(a.tcti.substr(device.size()), unreadable))
+    return field_error(errc::invalid_argument, "--node-key",
+                       "this machine has no TPM at " + a.tcti.substr(device.size()) +
+                           " to protect the site's secrets. Nothing has changed. Switch its TPM "
+                           "on, or add --node-key file, with which anyone who has its disk can "
+                           "read them");
+  return out;
+}
+
+result<cluster::node_key_request> replacing_node_key_request(const std::string& data_dir,
+                                                             const node_key_arguments& a) {
+  if (a.is_chosen || !a.pcrs.empty() || !cluster::is_initialized(data_dir))
+    return new_node_key_request(a);
   const auto refusal = [](const error& why) {
     return field_error(
         errc::invalid_argument, "--node-key",
         "the node key cannot be protected as before: " + why.message +
             ". Nothing has changed. Correct that, or choose a protection with this option");
   };
-  const auto folder = std::filesystem::path(data_dir) / "node";
+  const std::filesystem::path directory(data_dir);
+  const auto folder = directory / "node";
   const auto stored = cluster::node_key_detail::read_record(folder, true);
   if (!stored)
     return refusal(stored.failure());
+  if (std::error_code unreadable;
+      stored->choice.source == cluster::node_key_source::file &&
+      !std::filesystem::exists(directory / cluster::key_file_choice_name, unreadable))
+    return new_node_key_request(a);
+  CUSTOS_TRY(auto request, node_key_request_of(a));
   request.choice = stored->choice;
   // The old member is gone once the cluster admits the new one, so a failure must come first.
   if (request.choice.source == cluster::node_key_source::passphrase &&
@@ -83,7 +112,13 @@ result<void> keep_node_key_choice(const std::string& data_dir, cluster::node_key
             cluster::node_key_detail::key_of_record(folder, *stored, request.access);
         !opened)
       return refusal(opened.failure());
-  return {};
+  return request;
+}
+
+bool has_node_key_in_tpm(const std::string& data_dir) {
+  const auto stored =
+      cluster::node_key_detail::read_record(std::filesystem::path(data_dir) / "node", true);
+  return stored && stored->choice.source == cluster::node_key_source::tpm;
 }
 
 std::string own_tcti() {
@@ -91,12 +126,22 @@ std::string own_tcti() {
   return demo != nullptr ? demo->tcti : cluster::node_key_access().tcti;
 }
 
+void note_key_file(const session& s, const std::string& data_dir,
+                   const cluster::node_key_choice& choice) {
+  if (choice.source != cluster::node_key_source::file)
+    return;
+  s.warn(is_for_people(s)
+             ? "no TPM protects this server's secrets, so anyone with its disk or a copy of it "
+               "can read them. The manual's backup-and-secrets.md explains the alternatives"
+             : std::string(cluster::key_file_warning));
+  const auto record = std::filesystem::path(data_dir) / cluster::key_file_choice_name;
+  if (const auto written = files::replace_file(record, {}, 0600); !written)
+    s.warn("`custos status` will report this node key, because " + record.string() +
+           " cannot be written: " + written.failure().message);
+}
+
 void warn_of_key_file(const session& s, const cluster::node_key_choice& choice) {
-  if (choice.source == cluster::node_key_source::file)
-    s.warn(is_for_people(s)
-               ? "no TPM protects this server's secrets, so anyone with its disk or a copy of it "
-                 "can read them. The manual's backup-and-secrets.md explains the alternatives"
-               : std::string(cluster::key_file_warning));
+  note_key_file(s, runtime::machine_path("/var/lib/custos-node"), choice);
 }
 
 void add_node_key_commands(command_set& commands, CLI::App* group) {

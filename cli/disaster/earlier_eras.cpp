@@ -91,7 +91,7 @@ result<std::vector<std::string>> answering_servers(const cluster::cluster_keys& 
   return out;
 }
 
-protocol::era_facts era_following(const eras_by_id& earlier, bool ends_them) {
+protocol::era_facts era_following(const eras_by_id& earlier) {
   std::vector<eras_by_id::value_type const*> in_order;
   for (const auto& one : earlier)
     in_order.push_back(&one);
@@ -99,8 +99,6 @@ protocol::era_facts era_following(const eras_by_id& earlier, bool ends_them) {
   protocol::era_facts out;
   for (const auto* const one : in_order)
     out.end(one->first, one->second);
-  if (!ends_them)
-    out.ended.clear();
   return out;
 }
 

@@ -3,7 +3,6 @@
 
 #include "cluster/secrets/cluster_keys.hpp"
 #include "messages/protocol/era/era.hpp"
-#include "runtime/program/demo_machine.hpp"
 
 #include <map>
 
@@ -22,16 +21,13 @@ result<std::vector<std::string>> answering_servers(const cluster::cluster_keys& 
                                                    const std::vector<std::string>& urls,
                                                    eras_by_id& eras, const std::string& news = {});
 
-/// Returns an era that follows all of these. It ends them only if `ends_them` is true.
-protocol::era_facts era_following(const eras_by_id& earlier, bool ends_them);
+/// Returns an era that follows and ends all of these.
+protocol::era_facts era_following(const eras_by_id& earlier);
 
 /// Returns whether the era of this machine's node has ended that of the cluster with this id.
 bool has_local_era_ended(const std::string& cluster_id);
 
 /// Returns the proof of the era of this machine's node.
 std::string proof_of_local_era();
-
-/// The URLs of the servers that a restore on this machine has left running, one on each line.
-inline const std::string rival_servers_file = runtime::machine_path("/etc/custos/rival-servers");
 
 } // namespace custos::cli

@@ -8,8 +8,10 @@
 #include "cli/confirm.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/earlier/dated_login.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
+#include "cli/setup/server_login.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "cli/warn.hpp"
 #include "cluster/group/leave_etcd.hpp"
@@ -24,7 +26,6 @@ namespace bj = boost::json;
 namespace {
 
 struct site_recovery_arguments {
-  bool yes = false;
   bool takes_over = false;
   std::string passphrase_file;
 };
@@ -110,14 +111,22 @@ result<void> lead_coordinators_out_of_etcd(const session& s) {
   return left;
 }
 
-/// Other servers still run, so the only thing to recover from is etcd.
-result<void> recover_from_etcd(session& s, session& local, const cluster_report& status) {
-  const auto others = of_nodes_with_link(status, &reported_node::node, {"up"});
-  const auto all = status.members.size();
-  if (2 * (others.size() + 1) <= all)
-    return make_error(errc::invalid_argument,
-                      "nothing was changed, because " + text::joined(others) +
-                          " still runs. Only one server can go on alone, so stop the others first");
+/// Asks only once, although a stopped node needs consent before it is known what the command does.
+result<void> agree_on_recovery(const session& s, const std::string& effect) {
+  if (!s.remarks().has_consent)
+    CUSTOS_CHECK(require_consent(s, effect));
+  s.remarks().has_consent = true;
+  return {};
+}
+
+/// Returns whether the coordinators have answered, and `holds` is true of their list.
+bool is_true_of_coordinators(session& local, bool (*holds)(const protocol::coordinator_list&)) {
+  const auto group = read_coordinators(local);
+  return group && holds(*group);
+}
+
+result<void> lead_servers_out_of_etcd(const session& s, session& local,
+                                      const cluster_report& status) {
   std::vector<std::string> absent;
   for (const auto& node : status.members)
     if (node.link != "self" && node.link != "up")
@@ -127,11 +136,27 @@ result<void> recover_from_etcd(session& s, session& local, const cluster_report&
            " not answer. With a log in etcd, one server can take changes alone, and those that the "
            "running servers lack are lost. Start all servers first if you can. Otherwise repeat "
            "the recent changes, especially quarantines and removals");
-  CUSTOS_CHECK(require_consent(s, "The servers have a majority, so this only moves their logs "
-                                  "out of etcd, if they are there."));
+  CUSTOS_CHECK(agree_on_recovery(s, "The servers have a majority, so this only moves their logs "
+                                    "out of etcd, if they are there."));
   CUSTOS_CHECK(lead_nodes_out_of_etcd(local));
-  if (has_coordinator_group())
-    CUSTOS_CHECK(lead_coordinators_out_of_etcd(s));
+  return has_coordinator_group() ? lead_coordinators_out_of_etcd(s) : result<void>();
+}
+
+/// Other servers still run, so the only thing to recover from is etcd.
+result<void> recover_from_etcd(session& s, session& local, const cluster_report& status) {
+  const auto others = of_nodes_with_link(status, &reported_node::node, {"up"});
+  const auto all = status.members.size();
+  if (2 * (others.size() + 1) <= all)
+    return make_error(errc::invalid_argument,
+                      "nothing was changed, because " + text::joined(others) +
+                          " still runs. Only one server can go on alone, so stop the others first");
+  const auto is_embedded = [](const protocol::coordinator_list& group) {
+    return group.log != "etcd";
+  };
+  const bool is_done = status.log != "etcd" &&
+                       (!has_coordinator_group() || is_true_of_coordinators(local, is_embedded));
+  if (!is_done)
+    CUSTOS_CHECK(lead_servers_out_of_etcd(s, local, status));
   s.say("The servers have a majority, and do not depend on etcd. For one that is lost, use `custos "
         "server remove`.");
   s.show(bj::object{{"log", "embedded"}});
@@ -173,6 +198,10 @@ result<void> withdraw_lost_servers(session& s, const std::string& passphrase_fil
       "/api/custos/v1/lost-servers" + (cluster.empty() ? "" : "?cluster=" + segment(cluster));
   const auto attempt = [&]() -> result<void> {
     CUSTOS_TRY(const auto options, as_local_coordinator(s, passphrase_file));
+    CUSTOS_TRY(const auto valid, with_valid_certificate(s, options, {first_node_url("127.0.0.1")}));
+    session at_node(valid);
+    // Otherwise a login of `custos init` whose server is unknown would end, even if it is here.
+    CUSTOS_CHECK(register_login_of_init(at_node));
     session local(options);
     CUSTOS_CHECK(local.ask_and_warn("DELETE", path));
     return {};
@@ -187,8 +216,12 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
                        "this machine is not a server. Use `custos restore`");
   CUSTOS_TRY(const auto options, as_local_coordinator(s, a.passphrase_file));
   const bool was_stopped = cluster::check_stopped(node_data_folder).ok();
-  if (was_stopped)
+  if (was_stopped) {
+    CUSTOS_CHECK(
+        agree_on_recovery(s, "This starts the node. If the other servers do not answer, it goes on "
+                             "alone, and they stop for good when they learn of it."));
     CUSTOS_CHECK(enable_node());
+  }
   CUSTOS_TRY(const auto valid, with_valid_certificate(s, options, {first_node_url("127.0.0.1")}));
   session local(valid);
   CUSTOS_TRY(const auto status, status_with_proved_links(local, was_stopped));
@@ -200,12 +233,19 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
                           "their changes");
   if (!has_ended && !of_nodes_with_link(status, &reported_node::node, {"up"}).empty())
     return recover_from_etcd(s, local, status);
-  CUSTOS_CHECK(require_consent(s, "This server then goes on alone, and the others stop for good "
-                                  "when they learn of it."));
-  s.say("Restarting this server without the others...");
-  if (has_ended || status.members.size() > 1 || status.log == "etcd")
-    CUSTOS_CHECK(let_node_go_on_alone(a.passphrase_file));
-  CUSTOS_CHECK(let_coordinator_go_on_alone());
+  const bool is_node_alone = !has_ended && status.members.size() == 1 && status.log != "etcd";
+  const auto is_single = [](const protocol::coordinator_list& group) {
+    return group.coordinators.size() == 1 && group.log != "etcd";
+  };
+  if (!is_node_alone || !is_true_of_coordinators(local, is_single)) {
+    CUSTOS_CHECK(
+        agree_on_recovery(s, "This server then goes on alone. The others stop for good when they "
+                             "learn of it, and the logins that were made for them end."));
+    s.say("Restarting this server without the others...");
+    if (!is_node_alone)
+      CUSTOS_CHECK(let_node_go_on_alone(a.passphrase_file));
+    CUSTOS_CHECK(let_coordinator_go_on_alone());
+  }
   CUSTOS_CHECK(withdraw_lost_servers(s, a.passphrase_file));
   warn_of_lost_disks();
   return finish_comeback(s, a.passphrase_file, {});
@@ -244,7 +284,7 @@ void add_recover_command(command_set& commands) {
       commands.root(), "recover",
       "Let this server go on without the others, which are lost, or without an etcd that fails",
       recover_site);
-  c->add_flag("--yes", a.yes, "Do not ask for confirmation");
+  add_yes_flag(c);
   c->add_flag("--take-over", a.takes_over,
               "Go on although a restore or a recovery has ended this server's era");
   add_file(c, "--node-key-passphrase-file", a.passphrase_file,

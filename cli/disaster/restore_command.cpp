@@ -4,10 +4,10 @@
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/cluster/node_key_options.hpp"
-#include "cli/confirm.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/disaster/later_records.hpp"
 #include "cli/disaster/restore_plan.hpp"
+#include "cli/disaster/set_aside.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "cli/since.hpp"
@@ -43,9 +43,8 @@ result<void> check_new_or_repeated(const restore_plan& plan) {
   return is_new;
 }
 
-/// Shows what is about to be restored, and asks on a terminal. Returns whether the new era ends the
-/// earlier ones, which a script does only if none of their servers answers, or with --take-over.
-result<bool> agree_on_restore(session& s, const site_restore_arguments& a, const restore_plan& plan,
+/// Shows what is about to be restored, and fails unless it is a trial or may replace the site.
+result<void> agree_on_restore(session& s, const site_restore_arguments& a, const restore_plan& plan,
                               const std::vector<std::string>& answering) {
   if (plan.backups_found > 1)
     s.say("Of " + std::to_string(plan.backups_found) + " backups, the newest that is complete is " +
@@ -55,33 +54,13 @@ result<bool> agree_on_restore(session& s, const site_restore_arguments& a, const
          ", which is later than this machine's "
          "clock. Check that with `timedatectl status`.");
   const auto question = "This restores " + plan.about.name + " as of " + plan.about.created;
-  if (a.is_trial)
-    return false;
-  if (answering.empty()) {
-    CUSTOS_CHECK(a.takes_over
-                     ? result<void>()
-                     : require_consent(
-                           s, question +
-                                  ". Its earlier servers stop for good if they ever return. For a "
-                                  "test, use --trial instead."));
-    return true;
-  }
-  const auto running = "The site still answers at " + text::joined(answering) + ". ";
-  if (a.takes_over || !s.options().yes) {
-    CUSTOS_CHECK(a.takes_over ? result<void>()
-                              : require_consent(
-                                    s, running + question +
-                                           ", stops those servers for good, and loses their later "
-                                           "changes. To keep one, run `custos recover` on it. For "
-                                           "a test, use --trial."));
-    return true;
-  }
-  warn(running +
-       "Those servers go on, and hosts accept both. Stop them with `custos cluster end-era " +
-       plan.about.cluster_id + "` here. For a test, use --trial next time.");
-  CUSTOS_CHECK(
-      files::replace_file(rival_servers_file, as_bytes(text::joined(answering, "\n")), 0644));
-  return false;
+  if (answering.empty())
+    return a.purpose.require(s,
+                             question + ". Its earlier servers stop for good if they ever return.");
+  return a.purpose.require(s, "The site still answers at " + text::joined(answering) + ". " +
+                                  question +
+                                  ", stops those servers for good, and loses their later changes. "
+                                  "To keep one, run `custos recover` on it.");
 }
 
 /// Creates the node's data, and returns whether servers of the site have answered.
@@ -89,19 +68,24 @@ result<bool> restore_local_node(session& s, const site_restore_arguments& a,
                                 const restore_plan& plan) {
   auto earlier = plan.earlier_eras;
   std::vector<std::string> answering;
-  if (!a.is_trial) {
+  if (!a.purpose.is_trial) {
     add_eras_seen_here(plan.cluster.keys, earlier);
     CUSTOS_TRY(answering, answering_servers(plan.cluster.keys, plan.earlier_urls, earlier));
   }
-  CUSTOS_TRY(const bool ends_earlier, agree_on_restore(s, a, plan, answering));
+  CUSTOS_CHECK(agree_on_restore(s, a, plan, answering));
+  if (plan.ended.has_stored_login) {
+    CUSTOS_TRY(const auto moved, set_login_aside());
+    s.say("The stored login ends with the server for which it was made, and is now in " + moved +
+          ".");
+  }
   CUSTOS_CHECK(files::replace_file(restored_from_file, as_bytes(description_of(plan)), 0644));
   s.say("Restoring " + plan.about.name + " as of " + plan.about.created + "...");
   CUSTOS_TRY(const auto node_key, prepare_node_key(a.server));
-  const auto era = era_following(earlier, ends_earlier);
+  const auto era = era_following(earlier);
   CUSTOS_CHECK(backup::restore_cluster({node_data_folder, plan.node, node_key, era,
                                         records_of_repetitions(plan.later.originals, era.number)},
                                        plan.cluster));
-  warn_of_key_file(s, node_key.choice);
+  note_key_file(s, node_data_folder, node_key.choice);
   return !answering.empty();
 }
 
@@ -143,12 +127,11 @@ result<void> restore_local_coordinator(const server_arguments& server, const res
   // Each attempt of a trial plans with a new CA, and the node has that of the first.
   if (is_trial)
     CUSTOS_CHECK(trust_restored_node(entries, plan.inventory.cluster, issued.ca_pem));
-  // A trial or a rival must not add to the backups of the site that goes on.
-  if (!has_local_era_ended(plan.about.cluster_id)) {
+  // A trial must not add to the backups of the site that goes on.
+  if (is_trial) {
     CUSTOS_TRY(const auto url, leave_backups_to_site(entries));
     if (!url.empty())
-      warn("This copy writes no backups to " + text::printable(url) +
-           ". If it replaces the site, run `custos backup destination set`.");
+      warn("This copy writes no backups to " + text::printable(url) + ".");
   }
   return restore_coordinator(coordinator_data_folder, {std::move(entries), {}, {}});
 }
@@ -177,7 +160,7 @@ void describe_restore(const session& s, const restore_plan& plan, bool has_audit
        plan.accounts_created + (is_repeated ? " and before that restore" : "") +
        " are lost, including quarantines, revocations and removed administrators. Hosts that "
        "joined later must join again.");
-  for (const auto& warning : is_repeated ? std::vector<std::string>() : plan.remaining_logins)
+  for (const auto& warning : is_repeated ? std::vector<std::string>() : plan.ended.warnings)
     warn(warning);
   if (!is_repeated && !protocol::key_policy_of(*plan.cluster.state.snapshot()).closed)
     warn("The backup has no closed list of accepted keys, so keys of the lost servers and logins "
@@ -202,35 +185,29 @@ result<void> restore_site(session& s, const site_restore_arguments& a) {
   CUSTOS_CHECK(check_address(a.server.own_address()));
   CUSTOS_TRY(const auto plan, plan_restore(a));
   CUSTOS_CHECK(check_new_or_repeated(plan));
+  CUSTOS_CHECK(a.server.check_node_key());
   const bool is_repeated = cluster::is_initialized(node_data_folder);
-  if (is_repeated && !a.is_trial && !has_local_era_ended(plan.about.cluster_id)) {
-    const auto beside =
-        "This server was restored beside the running site. To stop that, run `custos "
-        "cluster end-era " +
-        plan.about.cluster_id + "` here";
-    if (a.takes_over)
-      return field_error(errc::invalid_argument, "--take-over", beside);
-    warn(beside);
-  }
+  if (is_repeated && !a.purpose.is_trial && !has_local_era_ended(plan.about.cluster_id))
+    return make_error(errc::already_exists, "this server was restored beside the running site. To "
+                                            "stop that site, run `custos cluster end-era " +
+                                                plan.about.cluster_id + "` here");
   CUSTOS_TRY(const bool may_run, is_repeated ? result<bool>(true) : restore_local_node(s, a, plan));
-  if (may_run && has_local_era_ended(plan.about.cluster_id))
+  if (may_run && !a.purpose.is_trial)
     CUSTOS_CHECK(stop_earlier_servers(plan));
-  CUSTOS_CHECK(restore_local_coordinator(a.server, plan, a.is_trial));
+  CUSTOS_CHECK(restore_local_coordinator(a.server, plan, a.purpose.is_trial));
   record_backup_time(plan.about.created);
   s.say("Starting the server and its console...");
   CUSTOS_CHECK(enable_node());
   CUSTOS_CHECK(give_to_user(coordinator_data_folder, "custos-coordinator"));
   CUSTOS_CHECK(enable_coordinator(a.server));
-  if (a.is_trial)
-    warn(
-        "This is a trial with a CA of its own, which no host or login of the real site accepts. It "
-        "has the real primary keys and key servers, so erase this machine afterwards.");
+  if (a.purpose.is_trial)
+    warn_of_trial();
   else
     describe_restore(s, plan, !a.audit.empty(), is_repeated);
   auto options = s.options();
   options.cluster = plan.inventory.cluster;
   session named(options);
-  if (has_local_era_ended(plan.about.cluster_id))
+  if (!a.purpose.is_trial)
     warn_of_lost_disks();
   return finish_comeback(named, "",
                          {{"backup_created", plan.about.created},
@@ -255,10 +232,7 @@ void add_restore_command(command_set& commands) {
            "The coordinator's backup, or none; default: the file beside the cluster's");
   c->add_option("--old-names", a.old_names, "More names under which hosts know the servers")
       ->delimiter(',');
-  c->add_flag("--take-over", a.takes_over,
-              "Stop the site's servers that still answer, without asking");
-  c->add_flag("--trial", a.is_trial, "Make a copy that can neither replace nor stop the real site")
-      ->excludes("--take-over");
+  a.purpose.add_to(c);
   a.server.add_to(c);
 }
 

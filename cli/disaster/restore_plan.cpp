@@ -52,19 +52,7 @@ result<void> open_site_backup(const site_restore_arguments& a, restore_plan& out
 /// Gives the copy a CA, a name and identities of its own, so that nothing of the real site trusts
 /// it.
 result<void> make_trial(restore_plan& plan) {
-  constexpr std::size_t kept_name_chars_max = 58;
-  auto& keys = plan.cluster.keys;
-  CUSTOS_TRY(auto fresh,
-             cluster::generate_cluster_keys(
-                 keys.cluster_name.substr(0, kept_name_chars_max) + "-trial", keys.issuer));
-  fresh.cluster_id = keys.cluster_id;
-  fresh.first_challenge_key =
-      keys.first_challenge_key ? keys.first_challenge_key : keys.challenge_key;
-  keys = std::move(fresh);
-  auto& state = plan.cluster.state;
-  for (const auto& one : state.all(object_kind::rekey))
-    CUSTOS_CHECK(apply_offline(
-        state, {"", config_action::erase, object_kind::rekey, one->name, "", {}, "restore"}));
+  CUSTOS_CHECK(make_trial_cluster(plan.cluster));
   std::erase_if(plan.coordinator.entries,
                 [](const auto& one) { return one.key == coordinator::latest_rekey_key; });
   plan.coordinator = {std::move(plan.coordinator.entries), {}, {}};
@@ -101,7 +89,7 @@ result<restore_plan> plan_restore(const site_restore_arguments& a) {
   if (state.version() < cluster::cluster_version_newest)
     CUSTOS_CHECK(apply_offline(state, cluster::raise_to(cluster::cluster_version_newest)));
   const auto site_keys = out.cluster.keys;
-  if (a.is_trial)
+  if (a.purpose.is_trial)
     CUSTOS_CHECK(make_trial(out));
   const auto backed_up = state.snapshot();
   CUSTOS_TRY(const auto accounts, accounts_in(out.coordinator.entries, out.accounts_created));
@@ -112,7 +100,7 @@ result<restore_plan> plan_restore(const site_restore_arguments& a) {
     repeat_removals_for_coordinator(*backed_up, out.accounts_created, out.later);
   CUSTOS_CHECK(apply_offline(
       state, cluster::principal_command(coordinator_principal, role::administrator, "restore")));
-  CUSTOS_TRY(out.remaining_logins, end_keys_of_lost_servers(out.cluster, out.later));
+  CUSTOS_TRY(out.ended, end_keys_of_lost_servers(out.cluster, out.later));
   CUSTOS_CHECK(confirm_restored_keys(state));
   out.node.name = runtime::machine_name();
   CUSTOS_TRY(out.inventory, adapt_inventory(out.coordinator.entries, site_keys,

@@ -3,7 +3,9 @@
 
 #include "cli/disaster/chosen_backup.hpp"
 #include "cli/disaster/earlier_eras.hpp"
+#include "cli/disaster/restore_purpose.hpp"
 #include "cli/disaster/restored_inventory.hpp"
+#include "cli/disaster/restored_keys.hpp"
 #include "cli/setup/local_server.hpp"
 
 namespace custos::cli {
@@ -18,8 +20,7 @@ struct site_restore_arguments {
   std::vector<std::string> audit;
   std::vector<std::string> old_names;
   server_arguments server;
-  bool is_trial = false;
-  bool takes_over = false;
+  restore_purpose purpose;
 };
 
 struct restore_plan {
@@ -34,7 +35,7 @@ struct restore_plan {
   repeated_changes later;
   restored_inventory inventory;
   cluster::node_request node;
-  std::vector<std::string> remaining_logins; ///< A warning about each that a lost server had.
+  ended_keys ended;
 };
 
 /// Opens the backup and adapts it to this machine. It changes nothing.

@@ -1,10 +1,14 @@
 #include "cli/disaster/restored_keys.hpp"
 
 #include "actors/coordinator/people/key_list_calls.hpp"
+#include "actors/coordinator/servers/coordinator_keys.hpp"
 #include "cli/setup/context.hpp"
+#include "cli/setup/server_login.hpp"
 #include "messages/protocol/key_list.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/machine_name.hpp"
+
+#include <map>
 
 namespace custos::cli {
 
@@ -25,10 +29,13 @@ std::optional<accepted_key> key_of_stored_login(const backup::cluster_content& c
       !protocol::check_not_withdrawn(*login, *config))
     return std::nullopt;
   const auto* const listed = protocol::listed_key(*login, *config);
-  auto out = listed != nullptr ? *listed : protocol::entry_for_new(*login, "restore", now);
-  out.used = now;
-  out.server = runtime::machine_name();
-  return out;
+  return listed != nullptr ? *listed : protocol::entry_for_new(*login, "restore", now);
+}
+
+/// Returns whether the stored login, which has this key, was made for one of the lost servers.
+bool is_stored_login_of_lost_server(const accepted_key& key) {
+  const auto folder = context_folder();
+  return (key.by == "init" && !key.server.empty()) || (folder && is_login_of_server(*folder));
 }
 
 withdrawal stored_withdrawal(const config_snapshot& config, const std::string& name) {
@@ -57,34 +64,45 @@ result<cluster::client_credentials> issue_for_restore(backup::cluster_content& c
   return issued;
 }
 
-result<std::vector<std::string>> end_keys_of_lost_servers(backup::cluster_content& content,
-                                                          repeated_changes& out) {
+result<ended_keys> end_keys_of_lost_servers(backup::cluster_content& content,
+                                            repeated_changes& out) {
   const auto now = runtime::system_clock_source()();
-  const auto own = key_of_stored_login(content, now);
   auto& state = content.state;
   const auto config = state.snapshot();
-  if (own)
-    CUSTOS_CHECK(put_offline(state, own->name, *own));
-  std::vector<std::string> warnings;
-  auto coordinators = stored_withdrawal(*config, std::string(protocol::coordinator_owner));
-  for (const auto& [name, key] : config->accepted_keys) {
-    if (own && own->name == name)
-      continue;
-    if (protocol::is_coordinator_key(key)) { // An open list collects a key without its server.
-      coordinators.keys.push_back(key.key_id);
-      if (key.server.empty() && !protocol::is_withdrawn(key, *config))
-        warnings.push_back(ended_key_warning(key));
-    } else if (key.server.empty() ? coordinator::may_be_login_of_init(key)
-                                  : !key.owner.starts_with(protocol::root_login_prefix)) {
-      warnings.push_back(coordinator::stored_login_warning(key));
+  ended_keys outcome;
+  auto keys = config->accepted_keys;
+  if (auto own = key_of_stored_login(content, now)) {
+    outcome.has_stored_login = is_stored_login_of_lost_server(*own);
+    if (outcome.has_stored_login) {
+      if (own->server.empty())
+        own->server = runtime::machine_name();
+      keys[own->name] = *own;
+    } else {
+      own->used = now;
+      own->server = runtime::machine_name();
+      CUSTOS_CHECK(put_offline(state, own->name, *own));
+      keys.erase(own->name);
     }
   }
-  if (!coordinators.keys.empty()) {
-    CUSTOS_CHECK(put_offline(state, coordinators.name, coordinators));
-    out.withdrawals.push_back(coordinators);
+  std::map<std::string, withdrawal> by_owner;
+  for (const auto& [name, key] : keys) {
+    // An open list collects a key without its server.
+    const bool is_coordinator = protocol::is_coordinator_key(key);
+    if (key.owner.starts_with(protocol::root_login_prefix) ||
+        (!is_coordinator && key.server.empty() && !coordinator::may_be_login_of_init(key)))
+      continue;
+    by_owner.try_emplace(key.owner, stored_withdrawal(*config, key.owner))
+        .first->second.keys.push_back(key.key_id);
+    if (!protocol::is_withdrawn(key, *config) && (!is_coordinator || key.server.empty()))
+      outcome.warnings.push_back(is_coordinator ? ended_key_warning(key)
+                                                : coordinator::ended_login_warning(key));
+  }
+  for (const auto& [owner, ended] : by_owner) {
+    CUSTOS_CHECK(put_offline(state, owner, ended));
+    out.withdrawals.push_back(ended);
   }
   for (const auto& [name, person] : config->principals) {
-    if (!name.starts_with(protocol::root_login_prefix) || (own && own->owner == name))
+    if (!name.starts_with(protocol::root_login_prefix))
       continue;
     auto ended = stored_withdrawal(*config, name);
     ended.generation = std::max(ended.generation + 1, now);
@@ -94,7 +112,7 @@ result<std::vector<std::string>> end_keys_of_lost_servers(backup::cluster_conten
     out.withdrawals.push_back(ended);
     out.removed_principals.push_back(name);
   }
-  return warnings;
+  return outcome;
 }
 
 } // namespace custos::cli

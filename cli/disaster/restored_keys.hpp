@@ -11,11 +11,14 @@ namespace custos::cli {
 result<cluster::client_credentials> issue_for_restore(backup::cluster_content& content,
                                                       const std::string& name);
 
-/// Withdraws all keys of coordinators, and the logins of root that lay on the lost servers, and
-/// adds that to `out`. The login that is stored on this machine stays, and is put on the list.
-/// Returns a warning for each person's login that a lost server had, and for each withdrawn key
-/// whose server is unknown.
-result<std::vector<std::string>> end_keys_of_lost_servers(backup::cluster_content& content,
-                                                          repeated_changes& out);
+struct ended_keys {
+  std::vector<std::string> warnings; ///< About each key of which someone may use a copy.
+  bool has_stored_login = false;     ///< The login that is stored on this machine is one of them.
+};
+
+/// Withdraws all keys of coordinators and the logins that lay on the lost servers, and adds that to
+/// `out`. A person's login that is stored on this machine stays, and is put on the list.
+result<ended_keys> end_keys_of_lost_servers(backup::cluster_content& content,
+                                            repeated_changes& out);
 
 } // namespace custos::cli

@@ -1,35 +1,26 @@
 // custos server set-aside: makes a former server ready for a restore or a join, and deletes
 // nothing.
 
-#include "adapters/crypto/x509.hpp"
+#include "cli/disaster/set_aside.hpp"
+
+#include "adapters/crypto/crypto.hpp"
 #include "adapters/files/files.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/confirm.hpp"
 #include "cli/disaster/backup_plan.hpp"
 #include "cli/disaster/disaster_commands.hpp"
-#include "cli/disaster/earlier_eras.hpp"
 #include "cli/disaster/restore_plan.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/context.hpp"
 #include "cli/setup/local_coordinator.hpp"
+#include "cli/setup/server_login.hpp"
 #include "cluster/secrets/key_vault.hpp"
-#include "messages/protocol/key_list.hpp"
-#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/child_process.hpp"
 
 namespace custos::cli {
 
 namespace {
-
-/// Returns whether the login was made by `init` or by `login --local`, and so for this server only.
-bool is_login_of_server(const std::filesystem::path& context) {
-  const auto pem = runtime::read_certificate_file(context / "admin.crt");
-  const auto login = pem ? crypto::certificate_from_pem(as_bytes(*pem)) : pem.failure();
-  std::error_code unreadable;
-  return std::filesystem::exists(context / "init", unreadable) ||
-         (login && login->common_name().starts_with(protocol::root_login_prefix));
-}
 
 /// Returns what `init`, `join` and `restore` have left on this machine.
 std::vector<std::filesystem::path> state_of_server() {
@@ -41,7 +32,6 @@ std::vector<std::filesystem::path> state_of_server() {
       coordinator_certificate_file,
       cluster_ca_file,
       restored_from_file,
-      rival_servers_file,
       stored_plan_file,
       runtime::machine_path("/etc/systemd/system/custos-coordinator.service.d/setup.conf")};
   if (const auto context = context_folder()) {
@@ -94,6 +84,10 @@ result<std::string> set_aside(const std::filesystem::path& path, const std::stri
   return target;
 }
 
+std::string new_aside_ending() {
+  return set_aside_ending + backup_time_stamp() + "-" + crypto::hex(crypto::random_bytes(2));
+}
+
 result<boost::json::value> set_server_aside(session& s) {
   CUSTOS_CHECK(check_installed("node"));
   const auto paths = state_of_server();
@@ -107,8 +101,7 @@ result<boost::json::value> set_server_aside(session& s) {
       CUSTOS_CHECK(runtime::systemctl({"disable", "--now", "custos-coordinator"}));
     CUSTOS_CHECK(runtime::systemctl({"disable", "--now", "custos-node"}));
   }
-  const auto ending =
-      set_aside_ending + backup_time_stamp() + "-" + crypto::hex(crypto::random_bytes(2));
+  const auto ending = new_aside_ending();
   for (const auto& path : paths) {
     CUSTOS_TRY(const auto target, set_aside(path, ending));
     s.say(path.string() + " is now " + target);
@@ -124,6 +117,11 @@ result<boost::json::value> set_server_aside(session& s) {
 }
 
 } // namespace
+
+result<std::string> set_login_aside() {
+  CUSTOS_TRY(const auto context, context_folder());
+  return set_aside(context, new_aside_ending());
+}
 
 void add_set_aside_command(command_set& commands, CLI::App* group) {
   auto* const c = commands.command(

@@ -8,6 +8,7 @@
 #include "cli/confirm.hpp"
 #include "cli/coordinator/outliving_access.hpp"
 #include "cli/disaster/disaster_commands.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/rekey/key_switch.hpp"
 #include "cli/rekey/rekey_command.hpp"
@@ -48,9 +49,12 @@ result<bj::value> remove_server(session& s, const std::string& name) {
   const bool has_coordinator = coordinator != group.coordinators.end();
   const bool has_node =
       std::ranges::count(nodes.members, name, &protocol::reported_node::node) != 0;
-  if (!has_node && !has_coordinator)
-    return field_error(errc::not_found, "NAME",
-                       "no server is named " + name + ". `custos server list` shows the servers");
+  const bj::object outcome{{"removed", name}, {"node", has_node}, {"coordinator", has_coordinator}};
+  if (!has_node && !has_coordinator) {
+    s.warn("no server is named " + name +
+           ", so nothing has changed. `custos server list` shows the servers");
+    return is_for_people(s) ? bj::value() : bj::value(outcome);
+  }
   if (has_coordinator && coordinator->active)
     return field_error(errc::invalid_argument, "NAME",
                        "nothing was changed, because " + name + " has the active coordinator. " +
@@ -58,12 +62,14 @@ result<bj::value> remove_server(session& s, const std::string& name) {
                                 ? "Stop it, and run the command again"
                                 : "No other one can take over, so switch it off and run `custos "
                                   "recover` on the server that stays"));
-  if (std::ranges::any_of(nodes.members,
-                          [&name](const auto& one) { return one.node == name && one.is_up(); }))
-    CUSTOS_CHECK(
-        require_consent(s, "The server " + name +
-                               " is running. Its removal cannot be undone, and it can join again "
-                               "only after `custos server set-aside`."));
+  const bool is_running = std::ranges::any_of(
+      nodes.members, [&name](const auto& one) { return one.node == name && one.is_up(); });
+  CUSTOS_CHECK(require_consent(
+      s,
+      (is_running ? "The server " + name + " is running. Its removal" : "The removal of " + name) +
+          " cannot be undone, and ends the logins that were made for it, with all copies. It can "
+          "join again only after `custos server set-aside`."));
+  s.remarks().has_consent = true; // That covers the removal of its coordinator.
   // The server may have the keys of that rekey already.
   CUSTOS_CHECK(forget_interrupted_rekey(s.options().context));
   if (has_node)
@@ -79,8 +85,7 @@ result<bj::value> remove_server(session& s, const std::string& name) {
        "rekey`.");
   if (is_for_people(s))
     return bj::value("The server " + name + " is removed.");
-  return bj::value(
-      bj::object{{"removed", name}, {"node", has_node}, {"coordinator", has_coordinator}});
+  return bj::value(outcome);
 }
 
 } // namespace
@@ -93,6 +98,7 @@ void add_server_commands(command_set& commands) {
       group, "remove", "Remove a server that is lost or retired, and withdraw its access",
       remove_server);
   remove->add_option("NAME", name, "Name of the server")->required();
+  add_yes_flag(remove);
   add_set_aside_command(commands, group);
 }
 

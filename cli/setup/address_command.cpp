@@ -4,21 +4,25 @@
 #include "cli/setup/setup_commands.hpp"
 #include "runtime/program/child_process.hpp"
 
-#include <fstream>
+#include <sstream>
 
 namespace custos::cli {
 
 namespace {
 
 /// Replaces one variable in the settings that `init` or `join` gave a unit, and restarts the unit.
+/// It does neither if the variable has that value.
 result<void> restart_with(const std::string& unit, const std::string& variable,
                           const std::string& value) {
   const auto assignment = "Environment=" + variable + "=";
-  std::ifstream before("/etc/systemd/system/" + unit + ".service.d/setup.conf");
+  std::istringstream before(unit_extension(unit));
   std::string settings;
-  for (std::string line; std::getline(before, line);)
-    if (!line.starts_with('#') && line != "[Service]" && !line.starts_with(assignment))
+  for (std::string line; std::getline(before, line);) {
+    if (line == assignment + value)
+      return {};
+    if (!line.starts_with(assignment))
       settings.append(line).append("\n");
+  }
   CUSTOS_CHECK(extend_unit(unit, settings + assignment + value + "\n"));
   return runtime::systemctl({"try-restart", unit});
 }

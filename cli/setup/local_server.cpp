@@ -5,10 +5,12 @@
 #include "cli/cluster/node_key_options.hpp"
 #include "cli/warn.hpp"
 #include "cluster/secrets/cluster_keys.hpp"
+#include "cluster/store/node_store.hpp"
 #include "runtime/program/child_process.hpp"
 #include "runtime/program/machine_name.hpp"
 
 #include <array>
+#include <fstream>
 #include <netdb.h>
 #include <pwd.h>
 #include <sys/stat.h>
@@ -16,13 +18,37 @@
 
 namespace custos::cli {
 
+namespace {
+
+std::filesystem::path drop_in_of(const std::string& unit) {
+  return runtime::machine_path("/etc/systemd/system/" + unit + ".service.d/setup.conf");
+}
+
+result<void> write_drop_in(const std::string& unit, const std::string& settings) {
+  const auto file = drop_in_of(unit);
+  if (const auto failed = files::make_folders(file.parent_path()))
+    return field_error(errc::storage_failure, file.parent_path(),
+                       "cannot be created: " + failed.message());
+  const auto text = "# Written by `custos init` or `custos join`.\n[Service]\n" + settings;
+  return files::replace_file(file, as_bytes(text), 0644);
+}
+
+result<cluster::node_key_request> node_key_of_server(const server_arguments& a) {
+  node_key_arguments key;
+  key.source = a.uses_tpm() ? "tpm" : "file";
+  return new_node_key_request(key);
+}
+
+} // namespace
+
 void server_arguments::add_to(CLI::App* command) {
   command->add_option("--address", address,
                       "DNS name or IP address at which the other machines reach this one; default: "
                       "its fully qualified name");
   add_choice(
-      command, "--node-key", node_key, {"auto", "tpm", "file"},
-      "Where the node keeps the key that protects its secrets; auto: in the TPM if there is one");
+      command, "--node-key", node_key, {"tpm", "file"},
+      "Where the node keeps the key that protects its secrets; default: tpm. A machine without "
+      "one needs file, with which anyone who has the disk can read them");
 }
 
 std::string server_arguments::own_address() const {
@@ -36,10 +62,18 @@ std::string server_arguments::link_address() const {
 }
 
 bool server_arguments::uses_tpm() const {
-  std::error_code unreadable;
-  return node_key == "tpm" ||
-         (node_key == "auto" && (runtime::this_demo_machine() != nullptr ||
-                                 std::filesystem::exists("/dev/tpmrm0", unreadable)));
+  return cluster::is_initialized(node_data_folder) ? has_node_key_in_tpm(node_data_folder)
+                                                   : node_key != "file";
+}
+
+result<void> server_arguments::check_node_key() const {
+  if (!cluster::is_initialized(node_data_folder))
+    CUSTOS_CHECK(node_key_of_server(*this));
+  else if (!node_key.empty() && (node_key == "tpm") != uses_tpm())
+    return field_error(errc::invalid_argument, "--node-key",
+                       "this server's node key is not protected by " + node_key +
+                           ", and only `custos cluster rotate-node-key` changes that");
+  return {};
 }
 
 bool is_root_on_server() {
@@ -102,25 +136,40 @@ result<void> enable_node() {
 }
 
 result<cluster::node_key_request> prepare_node_key(const server_arguments& a) {
-  node_key_arguments key;
-  key.source = a.uses_tpm() ? "tpm" : "file";
-  std::error_code unreadable;
+  CUSTOS_TRY(auto request, node_key_of_server(a));
   if (a.uses_tpm())
     CUSTOS_CHECK(extend_unit("custos-node", tpm_unit_settings));
-  else if (std::filesystem::exists(
-               runtime::machine_path("/etc/systemd/system/custos-node.service.d/setup.conf"),
-               unreadable)) // A failed run has granted access to the TPM.
+  else if (!unit_extension("custos-node").empty()) // A failed run has granted access to the TPM.
     CUSTOS_CHECK(extend_unit("custos-node", ""));
-  return node_key_request_of(key);
+  return request;
+}
+
+result<void> allow_tpm_for_node(const std::filesystem::path& data_dir,
+                                const cluster::node_key_choice& choice) {
+  const auto settings = unit_extension("custos-node");
+  if (choice.source != cluster::node_key_source::tpm || !check_installed("node") ||
+      (data_dir / "").lexically_normal() != node_data_folder / "" ||
+      settings.contains(tpm_unit_settings))
+    return {};
+  CUSTOS_CHECK(write_drop_in("custos-node", settings + tpm_unit_settings));
+  // The package may be in a container without systemd; see sd_booted(3).
+  std::error_code unreadable;
+  return std::filesystem::exists("/run/systemd/system", unreadable)
+             ? runtime::systemctl({"daemon-reload"})
+             : result<void>();
+}
+
+std::string unit_extension(const std::string& unit) {
+  std::ifstream file(drop_in_of(unit));
+  std::string settings;
+  for (std::string line; std::getline(file, line);)
+    if (!line.starts_with('#') && line != "[Service]")
+      settings.append(line).append("\n");
+  return settings;
 }
 
 result<void> extend_unit(const std::string& unit, const std::string& settings) {
-  const std::filesystem::path folder =
-      runtime::machine_path("/etc/systemd/system/" + unit + ".service.d");
-  if (const auto failed = files::make_folders(folder))
-    return field_error(errc::storage_failure, folder, "cannot be created: " + failed.message());
-  const auto text = "# Written by `custos init` or `custos join`.\n[Service]\n" + settings;
-  CUSTOS_CHECK(files::replace_file(folder / "setup.conf", as_bytes(text), 0644));
+  CUSTOS_CHECK(write_drop_in(unit, settings));
   return runtime::systemctl({"daemon-reload"});
 }
 

@@ -21,7 +21,7 @@ inline constexpr const char* tpm_unit_settings =
 /// The options that `custos init` and `custos join` share.
 struct server_arguments {
   std::string address;
-  std::string node_key = "auto";
+  std::string node_key; ///< This is empty unless the option was given.
 
   void add_to(CLI::App* command);
   /// Returns the given address, or else this machine's fully qualified name.
@@ -30,6 +30,9 @@ struct server_arguments {
   [[nodiscard]] std::string link_address() const;
   /// Returns whether the TPM protects the keys of the node and the coordinator.
   [[nodiscard]] bool uses_tpm() const;
+  /// Fails if a new node needs a TPM that this machine lacks, or if the option contradicts the node
+  /// that exists.
+  [[nodiscard]] result<void> check_node_key() const;
 };
 
 bool is_root_on_server();
@@ -52,6 +55,12 @@ result<void> enable_node();
 /// Returns how the new node protects its key. If that is the TPM, it lets the unit open the device.
 result<cluster::node_key_request> prepare_node_key(const server_arguments& a);
 
+/// Lets the packaged service open the TPM, if root is creating its node with a key in the TPM.
+result<void> allow_tpm_for_node(const std::filesystem::path& data_dir,
+                                const cluster::node_key_choice& choice);
+
+/// Returns the lines that extend_unit() has written for a unit, which may be none.
+std::string unit_extension(const std::string& unit);
 /// Adds lines to the [Service] section of a unit, in a drop-in file that upgrades leave alone.
 result<void> extend_unit(const std::string& unit, const std::string& settings);
 

@@ -1,14 +1,17 @@
 // custos join: turns this machine into a running node of the cluster that issued a token.
 
 #include "cli/cluster/admission.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/cluster/node_key_options.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/join_token.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/typed_token.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::cli {
@@ -21,13 +24,45 @@ struct node_join_arguments {
   bool without_coordinator = false;
 };
 
+/// Returns the URL in the token, if that node is connected to this server and accepts its
+/// coordinator, as after a join with these arguments.
+std::optional<std::string> node_that_lists_this_server(const session& s,
+                                                       const node_join_arguments& a,
+                                                       const std::string& token) {
+  const auto parsed = protocol::parse_join_token(token);
+  const auto options = as_local_coordinator(s, "");
+  if (a.without_coordinator || !parsed || !options)
+    return std::nullopt;
+  session local(*options);
+  const auto status = read_cluster_report(local, parsed->url);
+  const auto is_this_server = [&a](const protocol::reported_node& one) {
+    return one.node == runtime::machine_name() && one.is_up() &&
+           (a.server.address.empty() || one.address == a.server.link_address());
+  };
+  if (!status || std::ranges::none_of(status->members, is_this_server))
+    return std::nullopt;
+  return parsed->url;
+}
+
 result<boost::json::value> join_as_node(session& s, const node_join_arguments& a) {
   if (a.token.starts_with(runtime::with_token_prefix(runtime::token_use::host, "")))
     CUSTOS_CHECK(
         runtime::clean_token(a.token, runtime::token_use::server)); // It names the right command.
   CUSTOS_CHECK(check_installed("node"));
-  CUSTOS_CHECK(check_has_no_node());
   CUSTOS_TRY(const auto token, runtime::read_token_argument(a.token, runtime::token_use::server));
+  if (const auto is_new = check_has_no_node(); !is_new) {
+    const auto through = node_that_lists_this_server(s, a, token);
+    if (!through)
+      return is_new.failure();
+    CUSTOS_CHECK(a.server.check_node_key());
+    if (is_for_people(s))
+      return boost::json::value("The server " + runtime::machine_name() +
+                                " belongs to the site already.");
+    return boost::json::value(boost::json::object{{"node", runtime::machine_name()},
+                                                  {"joined_through", *through},
+                                                  {"has_coordinator", true}});
+  }
+  CUSTOS_CHECK(a.server.check_node_key());
   CUSTOS_CHECK(check_address(a.server.own_address()));
   cluster::node_request request;
   request.name = runtime::machine_name();
@@ -47,7 +82,7 @@ result<boost::json::value> join_as_node(session& s, const node_join_arguments& a
                                 "the cause, add --node-key file";
     return stored.failure();
   }
-  warn_of_key_file(s, node_key.choice);
+  note_key_file(s, node_data_folder, node_key.choice);
   auto coordinator = a.without_coordinator ? result<void>() : certify_coordinator(a.server);
   CUSTOS_CHECK(enable_node());
   if (coordinator && !a.without_coordinator) {

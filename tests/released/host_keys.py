@@ -40,11 +40,11 @@ def start_site(s: Stack) -> None:
     s.trust_and_image(HOST)
     for provider in ("root", "data", "machines"):
         make_native_provider(s, provider)
-    s.custos("provider", "set", "root", "--claim", "phase=initramfs",
+    s.custos("--yes", "provider", "set", "root", "--claim", "phase=initramfs",
              "--days-without-node", DAYS_WITHOUT_NODE)
-    s.custos("provider", "set", "data", "--days-without-node", DAYS_WITHOUT_NODE)
-    s.custos("provider", "set", "machines", "--machines", "db-*")
-    s.custos("image", "updates", "web", "on", "--signer", s.admin / "ca.crt")
+    s.custos("--yes", "provider", "set", "data", "--days-without-node", DAYS_WITHOUT_NODE)
+    s.custos("--yes", "provider", "set", "machines", "--machines", "db-*")
+    s.custos("--yes", "image", "updates", "web", "on", "--signer", s.admin / "ca.crt")
     s.start_host(HOST)
     s.connect_hosts()
     s.wait_state(HOST, "attested")

@@ -35,11 +35,15 @@ def add_machines(site: Site) -> None:
             add_tpm(site, name)
 
 
+def node_key_option(server: str) -> str:
+    return "" if server in WITH_TPM else "--node-key file"
+
+
 def follow_first_steps(site: Site) -> None:
     """Runs the commands of docs/start/first-steps.md, and waits until every machine knows all servers."""
-    tokens = site.custos("init prod", on=SERVERS[0])
+    tokens = site.custos(f"init prod --secret-file secret {node_key_option(SERVERS[0])}", on=SERVERS[0])
     for server, token in zip(SERVERS[1:], ("second_node_token", "third_node_token")):
-        if not site.custos(f"join {tokens[token]}", on=server)["has_coordinator"]:
+        if not site.custos(f"join {tokens[token]} {node_key_option(server)}", on=server)["has_coordinator"]:
             raise Failed(f"{server} joined without a coordinator")
     site.machines[LAPTOP].run(f"custos login {tokens['login_token']}")
     site.wait_answer("coordinator list", lambda answer: sum(

@@ -9,6 +9,7 @@
 #include "messages/protocol/earlier/certificate_successor.hpp"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 namespace custos::coordinator {
@@ -36,24 +37,34 @@ std::string why_key_stays(const group_status& group, const group_coordinator& le
   return {};
 }
 
-/// Withdraws the other coordinator keys on these servers and their logins of root. Returns warnings
-/// about what remains, such as a person's login that was stored there.
-async<std::vector<std::string>> withdraw_keys_on(const rooms& in, call& c,
-                                                 std::set<std::string> servers) {
+/// Withdraws the other coordinator keys and the logins on these servers. A login of `custos init`
+/// whose server is unknown ends only if no other server is left. Returns warnings about the logins
+/// that have ended, and about what remains.
+async<std::vector<std::string>>
+withdraw_keys_on(const rooms& in, call& c, std::set<std::string> servers, bool is_last_server) {
   std::vector<std::string> warnings;
-  withdrawal ended{in.own->connection_name};
+  std::map<std::string, withdrawal> by_owner;
+  const auto end = [&by_owner](const accepted_key& key) {
+    by_owner.try_emplace(key.owner, withdrawal{key.owner}).first->second.keys.push_back(key.key_id);
+  };
   for (const auto& cluster : in.authorities.ids()) {
     for (const auto& key : stray_coordinator_keys(in, cluster))
       if (servers.contains(key.server) &&
           (!c.request.peer || key.key_id != protocol::key_id_of(c.request.peer)))
-        ended.keys.push_back(key.key_id);
-    for (const auto& key : current_keys(in, cluster))
-      if ((servers.contains(key.server) && key.owner != ended.name &&
-           key.owner != root_on(key.server)) ||
-          (!servers.empty() && may_be_login_of_init(key)))
+        end(key);
+    for (const auto& key : current_keys(in, cluster)) {
+      if (key.owner == in.own->connection_name || key.owner == root_on(key.server))
+        continue;
+      const bool may_be_there = !servers.empty() && may_be_login_of_init(key);
+      if (servers.contains(key.server) || (may_be_there && is_last_server)) {
+        end(key);
+        warnings.push_back(ended_login_warning(key));
+      } else if (may_be_there) {
         warnings.push_back(stored_login_warning(key));
+      }
+    }
   }
-  if (!ended.keys.empty()) {
+  for (const auto& [owner, ended] : by_owner) {
     CUSTOS_CO_TRY(const auto more, co_await withdraw_everywhere(in, ended, "the servers' keys"));
     warnings.insert(warnings.end(), more.begin(), more.end());
   }
@@ -134,7 +145,7 @@ async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
                        ". Replace it with `custos backup enable --replace`, or with a rekey");
   std::set<std::string> servers;
   servers.insert(leaving.name);
-  CUSTOS_CO_TRY(const auto more, co_await withdraw_keys_on(in, c, std::move(servers)));
+  CUSTOS_CO_TRY(const auto more, co_await withdraw_keys_on(in, c, std::move(servers), false));
   warnings.insert(warnings.end(), more.begin(), more.end());
   co_return warnings;
 }
@@ -158,7 +169,8 @@ async<reply> withdraw_lost_servers(const rooms& in, call& c) {
   for (const auto& one : in.group->status().coordinators)
     lost.erase(one.name);
   c.note_change("servers", boost::json::value_from(lost), boost::json::array());
-  CUSTOS_CO_TRY(auto warnings, co_await withdraw_keys_on(in, c, lost));
+  const bool is_last_server = in.group->status().coordinators.size() == 1;
+  CUSTOS_CO_TRY(auto warnings, co_await withdraw_keys_on(in, c, lost, is_last_server));
   for (const auto& cluster : in.authorities.ids())
     for (const auto& key : current_keys(in, cluster))
       if (key.by != key.owner && key.by.starts_with(protocol::root_login_prefix) &&
@@ -168,6 +180,13 @@ async<reply> withdraw_lost_servers(const rooms& in, call& c) {
     warnings.emplace_back("keys of lost servers may still work, because the list of accepted keys "
                           "is open. Run `custos admin close-list`");
   co_return c.reports(warnings);
+}
+
+std::string ended_login_warning(const accepted_key& key) {
+  return "the login of " + key.owner + " that was stored on " +
+         (key.server.empty() ? "the first server" : key.server) +
+         " has ended, with all its copies. For a new one, run `custos login --local` as root on a "
+         "server";
 }
 
 std::vector<std::string> removed_secret_holders(const rooms& in) {

@@ -183,7 +183,7 @@ TEST_F(cli_test, initializes_a_cluster_once) {
   const std::vector<std::string> init{
       "cluster",     "init",        "--data-dir", data,          "--name",
       "prod",        "--node-name", "n1",         "--addresses", "10.0.0.1,n1.example.org",
-      "--admin-dir", admin};
+      "--admin-dir", admin,         "--node-key", "file"};
   ASSERT_EQ(call(init), runtime::exit_ok) << complained;
   namespace fs = std::filesystem;
   EXPECT_EQ(fs::status(admin + "/admin.key").permissions(),
@@ -387,7 +387,7 @@ TEST_F(cli_test, judges_an_image_before_it_asks_anybody) {
 TEST_F(cli_test, says_that_nobody_answers) {
   const auto admin = (folder / "admin").string();
   ASSERT_EQ(call({"cluster", "init", "--data-dir", folder / "n1", "--name", "prod", "--node-name",
-                  "n1", "--addresses", "127.0.0.1", "--admin-dir", admin}),
+                  "n1", "--addresses", "127.0.0.1", "--admin-dir", admin, "--node-key", "file"}),
             runtime::exit_ok);
   // Port 1 is reserved and nobody's (tcpmux).
   EXPECT_EQ(call({"--coordinator", "https://127.0.0.1:1", "--ca", admin + "/ca.crt", "--cert",

@@ -70,7 +70,7 @@ class ClusterLife(unittest.TestCase):
         self.write("n5", "five")
 
         leaving = s.leader("n1")
-        s.custos("cluster", "leave", "--node", s.nodes[leaving]["url"])
+        s.custos("--yes", "cluster", "leave", "--node", s.nodes[leaving]["url"])
         wait_for(f"{leaving} serves nobody", lambda: "removed" in s.cluster_status(leaving).get(
             "problem", ""))
         status, body = s.get_json(leaving, "/config/v1/denials")
@@ -84,7 +84,7 @@ class ClusterLife(unittest.TestCase):
             "standby") == 1)
 
         s.stop(left[-1], signal.SIGKILL)
-        s.custos("cluster", "remove", left[-1], "--node", s.nodes[left[0]]["url"])
+        s.custos("--yes", "cluster", "remove", left[-1], "--node", s.nodes[left[0]]["url"])
         self.assertEqual(sorted(self.roles(left[0])), left[:-1])
         s.wait_voters(left[:-1])
         self.write(left[1], "three-again")

@@ -107,7 +107,7 @@ class HttpTest(unittest.TestCase):
         self.stack.join("n2", "n1")
         second = self.stack.nodes["n2"]["port"]
         self.assertEqual(self.ask(second, "GET /healthz")[0], 200)
-        self.stack.custos("cluster", "remove", "n2", "--node", self.stack.nodes["n1"]["url"])
+        self.stack.custos("--yes", "cluster", "remove", "n2", "--node", self.stack.nodes["n1"]["url"])
         wait_for("n2 says that it serves nobody", lambda: self.ask(second, "GET /healthz")[0] == 503)
         self.assertEqual(self.ask(second, "GET /healthz")[2], '{"status":"unavailable"}')
 

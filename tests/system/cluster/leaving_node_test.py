@@ -85,10 +85,10 @@ class LeavingNode(unittest.TestCase):
         self.stack.custos("cluster", *arguments, "--node", self.stack.nodes[node]["url"])
 
     def test_no_key_is_missed_when_a_node_leaves(self):
-        self.check_removal(lambda node, _: self.cluster(node, "leave"))
+        self.check_removal(lambda node, _: self.cluster(node, "leave", "--yes"))
 
     def test_no_key_is_missed_when_another_node_removes_it(self):
-        self.check_removal(lambda node, other: self.cluster(other, "remove", node))
+        self.check_removal(lambda node, other: self.cluster(other, "remove", node, "--yes"))
 
     def test_no_key_is_missed_when_a_running_node_is_replaced(self):
         def replace(node, other):

@@ -83,6 +83,9 @@ class Test:
         self.left.discard(name)
         for old, new in instead.items():
             text = re.sub(rf"\b{old}\b", new, text)
+        # These machines have no TPM.
+        text = re.sub(r"custos (cluster init|cluster join|backup restore prod\S+)", r"\g<0> --node-key file",
+                      text)
         place = re.match(r"# on ([^,\n]+)", text)
         if not place:
             raise Failed(f"block {name!r} does not begin with the machine it is for")
@@ -403,7 +406,7 @@ class Test:
     def restore_object(self):
         admin = self.machines["admin"]
         image = self.good("n1", "/config/v1/base-images/web")["object"]
-        admin.run("custos image delete web")
+        admin.run("custos image delete web --yes")
         self.same("the image is gone", self.ask("n1", "/config/v1/base-images/web")[0], 404)
         self.copy("safe", "admin", "backup.key")
         self.block("Restore one object 1")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Follows "Set up each part yourself" in docs/start/install.md: the blocks of each section that it links to,
-on machines that have only Debian, the packages and, for hosts, a TPM. It ends with a key. The same reader
-then continues with the pages on hosts and images. Exit code 77: no machines can be made here."""
+on machines that have only Debian, the packages and, for nodes and hosts, a TPM. It ends with a key. The same
+reader then continues with the pages on hosts and images. Exit code 77: no machines can be made here."""
 
 import argparse
 import json
@@ -183,7 +183,8 @@ def main():
         network.up()
         for name in NAMES:
             network.add(name)
-        network.give_tpm("web-1")
+        for name in ("n1", "n2", "n3", "web-1"):
+            network.give_tpm(name)
         network.give_tpm("web-2", like="web-1")
         network.publish_maker("web-1", to="admin")
         reader = Reader(network)

@@ -182,7 +182,7 @@ def check(root: pathlib.Path, packages: pathlib.Path) -> None:
             containers[name] = Container(folder / name, root, packages, instructions)
         node, coordinator = containers["node"], containers["coordinator"]
         node.run("custos", "cluster", "init", "--name", "prod", "--node-name", "n1",
-                 "--addresses", "127.0.0.1", "--admin-dir", "/tmp/custos")
+                 "--addresses", "127.0.0.1", "--admin-dir", "/tmp/custos", "--node-key", "file")
         node.start()
         make_certificate(node, coordinator)
         node.stop()

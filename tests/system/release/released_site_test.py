@@ -25,6 +25,7 @@ BINARIES = pathlib.Path()
 RECORDINGS = []
 SKIPPED = 77
 DENIED = 77
+UNAVAILABLE = 69
 FIRST, *OTHERS = SERVERS
 
 
@@ -54,7 +55,7 @@ class ReleasedSite(unittest.TestCase):
         site = cls.site
         site.systemctl("start", OTHERS)
         cls.group_without_first = site.wait_answer("coordinator list")
-        cls.copy_of_first = site.wait_answer(f"audit verify --log {FIRST}")
+        cls.copy_of_first = site.wait_answer(f"audit verify --log {FIRST} || [ $? = {UNAVAILABLE} ]")
         site.systemctl("start", [FIRST])
         cls.registers = {server: site.register_of(server) for server in SERVERS}
         for one in cls.manifest["answers"]["admin list"]:

@@ -81,9 +81,11 @@ class Released(unittest.TestCase):
 
     def test_audit_logs_are_whole_and_go_on(self) -> None:
         s = self.stack
-        for log, options in (("node", ("--node", s.nodes[NODE]["url"])), ("coordinator/data", ())):
+        for log, options in (("node", ("--node", s.nodes[NODE]["url"])),
+                             ("coordinator/data", ("--log", "coordinator"))):
             kept = len((self.data / log / "audit" / "audit.jsonl").read_text().splitlines())
             verified = s.custos_json("audit", "verify", *options)
+            [verified] = verified.get("logs", [verified])
             self.assertEqual(verified["first"], 1)
             self.assertGreaterEqual(verified["last"], kept)
             s.custos("audit", "verify", self.data / log / "audit" / "audit.jsonl",

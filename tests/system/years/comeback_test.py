@@ -16,8 +16,8 @@ from released import RELEASED
 from small_site import code_of
 from stack import wait_for
 
-SECRET = ".config/custos/backup-passphrase"
-RESTORE = "custos restore backups --recipient-key secret"
+TAKE_OVER = "--take-over --node-key file"
+RESTORE = f"custos restore backups --recipient-key secret {TAKE_OVER}"
 STOP = "systemctl stop custos-coordinator custos-node"
 STATE = "/etc/custos /etc/systemd/system /var/lib/custos-* /root/.config"
 KILLED = 137
@@ -73,32 +73,34 @@ openssl pkey -in secret -pubout -out backup.pub; custos backup create --recipien
         for path in ("backups", "secret", "records"):
             self.copy(source, path, name)
         self.site.renew(*{*SERVERS, source} - {name})
-        return self.site.custos(f"restore backups --passphrase-file secret {options}", name)
+        return self.site.custos(f"restore backups --passphrase-file secret {TAKE_OVER} {options}", name)
 
     def test_a_restore_keeps_out_who_was_shut_out_later(self):
         self.set_up_new_site()
         self.site.systemctl("stop", ["n3"])
-        self.run_on("n1", f"""custos backup daily --out backups; cp {SECRET} secret; mkdir records
-custos host rename {HOST} db-1; custos host quarantine db-1 on; custos server remove n3
-custos admin add eve; custos admin remove eve; custos provider rotate disk; custos backup create --out later
-custos audit export --site | sed 's/^/logs: /; s/$/\\r/' > records/custos.log.1; mv eve.* later""")
+        self.run_on("n1", f"""custos backup daily --out backups; mkdir records
+custos host rename {HOST} db-1; custos host quarantine db-1 on; custos server remove n3 --yes
+custos admin add eve --role administrator; custos admin remove eve --yes
+custos provider rotate disk; custos backup create --out later
+custos audit export | sed 's/^/logs: /; s/$/\\r/' > records/custos.log.1; mv eve.* later""")
         self.copy("n1", "later", LAPTOP)
         self.copy("n1", "secret", LAPTOP)
         token = self.restore_on_new("n2", "n1", "--audit records")["second_node_token"]
-        self.assertTrue(self.site.custos(f"join {token}", "n1")["has_coordinator"])
+        self.assertTrue(self.site.custos(f"join {token} --node-key file", "n1")["has_coordinator"])
         self.wait_result(HOST, GET_KEY, lambda done: "quarantine" in done.stderr)
-        self.wait_success(LAPTOP, f"custos host quarantine {HOST} off; custos host attest {HOST}")
-        self.run_on(LAPTOP, "custos admin add eve; custos --cert eve.crt --key eve.key host list")
+        self.wait_success(LAPTOP, f"custos host quarantine {HOST} off --yes; custos host attest {HOST}")
+        self.run_on(LAPTOP, "custos admin add eve --role administrator --yes; "
+                            "custos --cert eve.crt --key eve.key host list")
         self.assert_fails(LAPTOP, "custos --cert later/eve.crt --key later/eve.key host list", "withdrawn")
         self.run_on(LAPTOP, "custos backup restore-object later/*-cluster.* provider/disk "
-                            "--passphrase-file secret")
+                            "--passphrase-file secret --yes")
         self.run_on("n2", "custos backup daily --out backups")
         self.assertIn("n3.example.org", self.restore_on_new(SPARE, "n2")["old_names"])
 
     def test_a_hand_over_on_a_restored_site_warns_if_the_host_has_not_listed_all_keys(self):
         self.set_up_new_site()
         self.add_second_host()
-        self.run_on("n1", f"custos backup daily --out backups; cp {SECRET} secret; mkdir records")
+        self.run_on("n1", f"custos backup daily --out backups; mkdir records")
         self.restore_on_new("n2", "n1")
         self.run_on(HOST, f"""systemctl stop custos-host; cd {TPM_FOLDER}{POWER_OFF}
 rm -r state; mkdir state
@@ -114,14 +116,14 @@ cd /etc/custos/keys; cp -p data.ckek cut.ckek; truncate --size 40 cut.ckek; syst
 
     def test_a_host_that_was_removed_after_the_backup_is_not_missed(self):
         self.set_up_new_site()
-        self.run_on("n1", f"""custos backup daily --out backups; cp {SECRET} secret; mkdir records
-custos host remove {HOST}; custos audit export --site > records/site.log""")
+        self.run_on("n1", f"""custos backup daily --out backups; mkdir records
+custos host remove {HOST} --yes; custos audit export > records/site.log""")
         self.assertEqual(self.restore_on_new("n2", "n1", "--audit records")["lost"], [])
         self.assertEqual(self.site.custos("host list", "n2"), [])
         self.assertNotIn("hosts-", self.run_on("n2", "custos status --check", check=False).stdout)
 
     def accept_invitation(self, name):
-        token = self.run_on("n1", f"custos admin token {name} --role operator").stdout.strip()
+        token = self.run_on("n1", f"custos admin token {name} --role operator --yes").stdout.strip()
         body = json.dumps({"token": token, "password": "twelve bytes and more", "secret": "A" * 32,
                            "code": code_of("A" * 32, int(time.time()) // 30)})
         self.run_on("n1", f"curl --fail-with-body --cacert .config/custos/context/ca.crt --data '{body}' "
@@ -131,11 +133,11 @@ custos host remove {HOST}; custos audit export --site > records/site.log""")
         self.set_up_new_site()
         for name in "ann", "bob", "eve":
             self.accept_invitation(name)
-        self.run_on("n1", f"custos backup daily --out backups; cp {SECRET} secret; mkdir records")
+        self.run_on("n1", f"custos backup daily --out backups; mkdir records")
         made = time.time()
         wait_for("the next second", lambda: time.time() >= made + 1)
         self.accept_invitation("eve")
-        self.run_on("n1", "custos admin remove bob; custos audit export --site > records/custos.log")
+        self.run_on("n1", "custos admin remove bob --yes; custos audit export > records/custos.log")
         restored = self.restore_on_new("n2", "n1", "--audit records")
         self.assertIn("accepted the invitation of eve", json.dumps(restored))
         self.assertEqual([one["name"] for one in self.site.custos("user list", "n2")], ["ann"])
@@ -144,14 +146,14 @@ custos host remove {HOST}; custos audit export --site > records/site.log""")
         self.set_up_new_site()
         for name in "ann", "bob":
             self.accept_invitation(name)
-        self.run_on("n1", f"""custos user add eve --roles Auditor --password-file {SECRET}
-custos backup daily --out old; cp {SECRET} secret; mkdir records""")
+        self.run_on("n1", f"""custos user add eve --roles Auditor --password-file secret
+custos backup daily --out old; mkdir records""")
         made = time.time()
         wait_for("the next second", lambda: time.time() >= made + 1)
-        self.run_on("n1", "custos admin remove bob; custos user remove eve")
+        self.run_on("n1", "custos admin remove bob --yes; custos user remove eve --yes")
         removed = time.time()
         wait_for("the next second", lambda: time.time() >= removed + 1)
-        self.run_on("n1", """custos audit export --site > records/custos.log
+        self.run_on("n1", """custos audit export > records/custos.log
 custos backup daily --out backups; cp old/*-coordinator.* backups/*-coordinator.*""")
         self.assertIn("the access of bob", json.dumps(self.restore_on_new("n2", "n1", "--audit records")))
         self.assertEqual([one["name"] for one in self.site.custos("user list", "n2")], ["ann"])
@@ -159,15 +161,15 @@ custos backup daily --out backups; cp old/*-coordinator.* backups/*-coordinator.
 
     def test_a_second_restore_removes_a_user_whom_the_first_has_brought_back(self):
         self.set_up_new_site()
-        self.run_on("n1", f"""custos user add ann --roles Auditor --password-file {SECRET}
-custos user add eve --roles Auditor --password-file {SECRET}
-custos backup daily --out backups; cp {SECRET} secret; mkdir records""")
+        self.run_on("n1", f"""custos user add ann --roles Auditor --password-file secret
+custos user add eve --roles Auditor --password-file secret
+custos backup daily --out backups; mkdir records""")
         made = time.time()
         wait_for("the next second", lambda: time.time() >= made + 1)
-        self.run_on("n1", """custos user remove ann; custos user remove eve
-custos audit export --site > records/before.log""")
+        self.run_on("n1", """custos user remove ann --yes; custos user remove eve --yes
+custos audit export > records/before.log""")
         self.restore_on_new("n2", "n1")
-        self.run_on("n2", """custos user remove ann
+        self.run_on("n2", """custos user remove ann --yes
 custos user add ann --roles Auditor --password-file secret""")
         added = time.time()
         wait_for("the next second", lambda: time.time() >= added + 1)
@@ -186,13 +188,14 @@ custos user add ann --roles Auditor --password-file secret""")
                 shutil.copy(file, home)
             manifest = json.loads((backup.parent / "manifest.json").read_text())
             (home / "secret").write_text(manifest["backup_passphrase"])
-            self.run_on(SPARE, "chmod 600 secret; custos restore cluster.custos-backup "
+            self.run_on(SPARE, f"chmod 600 secret; custos restore cluster.custos-backup {TAKE_OVER} "
                                "--passphrase-file secret --coordinator-backup coordinator.custos-backup")
             self.assertIn("web", self.run_on(SPARE, "custos image list").stdout)
 
     def test_an_older_site_turns_daily_backups_on(self):
         self.upgrade_recorded_site()
-        self.assertIn("custos backup enable", self.wait_success(LAPTOP, "custos status"))
+        self.assertIn("custos backup enable", self.wait_result(
+            LAPTOP, "custos status", lambda done: "3 of 3 nodes" in done.stdout).stdout)
         self.assertIn("are off", self.run_on("n2", "custos backup daily").stdout)
         shown = self.run_on(LAPTOP, """mkdir -p /dev/pts; mount -t devpts pts /dev/pts; ln -s pts/ptmx /dev
 script --quiet --return --command 'custos backup enable' /dev/null""").stdout
@@ -206,7 +209,7 @@ for day in 1 2 3; do custos backup daily --keep 2 --out kept; done
         self.site.systemctl("stop", SERVERS)
         self.site.renew("n1")
         self.copy("n2", "backups", "n1")
-        self.run_on("n1", f"custos restore backups --passphrase-file <(printf %s {secret})")
+        self.run_on("n1", f"custos restore backups --passphrase-file <(printf %s {secret}) {TAKE_OVER}")
         self.wait_success(LAPTOP, f"custos host attest {HOST}")
         self.assertEqual(self.run_on(HOST, GET_KEY).stdout, self.key)
 

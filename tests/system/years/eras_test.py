@@ -11,11 +11,12 @@ from bound_site import BIND, BUILD_INITRAMFS, GET_KEY, HOURLY_TIMERS, BoundSiteT
 from guide_machines import type_at_terminal
 from release.released_site import HOST, LAPTOP, SERVERS, SPARE, node_url
 
-SECRET = ".config/custos/backup-passphrase"
-RESTORE = "custos restore backups --passphrase-file secret"
+UNDECIDED = "custos restore backups --passphrase-file secret --node-key file"
+RESTORE = f"{UNDECIDED} --take-over"
 REHEARSE = "custos backup rehearse backups --passphrase-file secret"
 HEALTH = "curl --silent --insecure --dump-header - {}/healthz"
 ENDED = "belongs to an ended era"
+USAGE = 64
 
 
 class Eras(BoundSiteTest):
@@ -25,7 +26,7 @@ class Eras(BoundSiteTest):
             self.copy("n1", path, SPARE)
 
     def back_up(self):
-        self.run_on("n1", f"cp {SECRET} secret; custos backup daily --out backups")
+        self.run_on("n1", "custos backup daily --out backups")
 
     def serves(self, name):
         return " 200 " in self.run_on(LAPTOP, HEALTH.format(node_url(name)), check=False).stdout
@@ -69,7 +70,7 @@ class Eras(BoundSiteTest):
         self.assert_fails("n1", "custos server set-aside", "--yes")
         moved = self.site.custos("server set-aside --yes", "n1")["moved"]
         self.run_on("n1", f"test -d {moved['/var/lib/custos-node']}/audit")
-        self.assertTrue(self.site.custos(f"join {token}", "n1")["has_coordinator"])
+        self.assertTrue(self.site.custos(f"join {token} --node-key file", "n1")["has_coordinator"])
         self.wait_success(LAPTOP,
                           f"custos --json cluster status --node {node_url('n1')} | grep '\"era\": *1'")
 
@@ -91,51 +92,68 @@ class Eras(BoundSiteTest):
         self.set_up_new_site()
         self.back_up()
         self.bring_backups()
-        self.assertIn("is a trial", self.run_on(SPARE, f"{RESTORE} --trial").stderr)
+        for command in UNDECIDED, f"{UNDECIDED} --yes":
+            refused = self.run_on(SPARE, command, check=False)
+            self.assertEqual(refused.returncode, USAGE, refused.stderr)
+            self.assertRegex(refused.stderr, "still answers.*--take-over.*--trial")
+        self.run_on(SPARE, "test ! -e /var/lib/custos-node/node; test ! -e /etc/custos/restored-from")
+        self.assertIn("is a trial", self.run_on(SPARE, f"{UNDECIDED} --trial").stderr)
         self.assertIn(HOST, self.run_on(SPARE, "custos host list").stdout)
         self.show(SPARE, "n1")
         self.assert_fails(LAPTOP, f"custos cluster status --node {node_url(SPARE)}", "certificate")
-        self.assertNotIn("rival", json.dumps(self.site.custos("status")))
+        self.assertNotIn("rival", self.run_on(LAPTOP, "custos --json status", check=False).stdout)
 
         # This is the state after an interruption between the node and the coordinator.
         self.run_on(SPARE, f"""systemctl stop custos-coordinator custos-node
 rm -r /var/lib/custos-coordinator .config/custos/context; chown -R root /var/lib/custos-node
-{RESTORE} --trial""")
+{UNDECIDED} --trial""")
         self.assertIn(HOST, self.run_on(SPARE, "custos host list").stdout)
 
         self.run_on(SPARE, "custos server set-aside --yes")
-        self.assertIn("still answers", self.run_on(SPARE, RESTORE).stderr)
-        self.show(SPARE, "n1")
-        self.assertTrue(all(map(self.serves, SERVERS)))
-        self.run_on(SPARE, "custos backup daily --out rival")
-        self.copy(SPARE, "rival", "n1", "backups/rival")
-        self.assert_fails("n1", REHEARSE, "none has ended the others")
-        [rival] = (one for one in self.site.custos("status")["findings"] if one["code"] == "rival-era")
-        self.run_on(LAPTOP, rival["remedy"])
-        # The rival has the higher number and the latest date, but the site has ended it.
-        self.wait_result("n1", f"custos backup daily --out backups >&2; {REHEARSE}",
-                         lambda done: not done.returncode)
-        self.run_on(SPARE, "custos backup daily --out later")
-        self.copy(SPARE, "later", "n1", "backups/later")
-        self.assertIn("backup: backups/daily-", self.run_on("n1", REHEARSE).stdout)
-        self.show("n2", SPARE)
-        self.wait_stopped(SPARE)
-        self.assertNotIn("rival", json.dumps(self.site.custos("status")))
-
-        self.run_on(SPARE, "custos server set-aside --yes")
-        code, screen = type_at_terminal(self.site.machines[SPARE], RESTORE, "")
+        code, screen = type_at_terminal(self.site.machines[SPARE], UNDECIDED, "")
         self.assertEqual(code, 0, screen)
         self.assertRegex(str(screen), "still answers.*stops those servers")
         for name in SERVERS:
             self.wait_stopped(name)
         self.assertTrue(self.serves(SPARE))
 
+    def test_two_restores_that_do_not_know_of_each_other_are_rivals(self):
+        self.set_up_new_site()
+        self.back_up()
+        self.bring_backups()
+        self.site.systemctl("stop", SERVERS)
+        self.run_on(SPARE, RESTORE)
+        self.run_on("n1", f"custos server set-aside --yes; {RESTORE}")
+        self.show(SPARE, "n1")
+        self.assertTrue(all(map(self.serves, ("n1", SPARE))))
+        self.run_on("n1", "custos backup daily --out backups")
+        self.run_on(SPARE, "custos backup daily --out rival")
+        self.copy(SPARE, "rival", "n1", "backups/rival")
+        self.assert_fails("n1", REHEARSE, "none has ended the others")
+
+        def rivals():
+            status = json.loads(self.run_on("n1", "custos --json status", check=False).stdout)
+            return [one for one in status["findings"] if one["code"] == "rival-era"]
+        [rival] = rivals()
+        self.assert_fails("n1", rival["remedy"], "--yes")
+        self.assertTrue(rivals())
+        self.run_on("n1", f"{rival['remedy']} --yes; {rival['remedy']}")
+        # The rival has the latest date, but the site has ended it.
+        self.wait_result("n1", f"custos backup daily --out backups >&2; {REHEARSE}",
+                         lambda done: not done.returncode)
+        self.run_on(SPARE, "custos backup daily --out later")
+        self.copy(SPARE, "later", "n1", "backups/later")
+        self.assertIn("backup: backups/daily-", self.run_on("n1", REHEARSE).stdout)
+        self.run_on("n1", f"custos cluster status --node {node_url(SPARE)}", check=False)
+        self.wait_stopped(SPARE)
+        self.assertEqual(rivals(), [])
+
     def test_after_a_rekey_an_old_backup_stops_nothing(self):
         self.set_up_new_site()
         self.back_up()
         self.run_on(LAPTOP, "custos cluster rekey --yes")
         self.bring_backups()
-        self.assertIn("have not stopped", self.run_on(SPARE, f"{RESTORE} --take-over").stderr)
+        self.assertIn("have not stopped", self.run_on(SPARE, RESTORE).stderr)
         self.show(SPARE, "n1")
         self.assertTrue(all(map(self.serves, SERVERS)))
         self.assertEqual(self.wait_success(HOST, f"custos-host attest >&2; {GET_KEY}"), self.key)
@@ -155,19 +173,15 @@ rm -r /var/lib/custos-coordinator .config/custos/context; chown -R root /var/lib
         self.run_on(SPARE, f"{RESTORE}; cp -a backups all; custos backup daily --out later; cp later/* all")
         for path in ("all", "secret", "backups"):
             self.copy(SPARE, path, "n3")
-        older = "custos restore all/$(cd backups; ls *-cluster.*) --passphrase-file secret"
-        self.assertIn(f"still answers at {node_url(SPARE)}", self.run_on("n3", older).stderr)
-        self.show("n3", SPARE)
+        older = "custos restore all/$(cd backups; ls *-cluster.*) --passphrase-file secret --node-key file"
+        self.assert_fails("n3", older, f"still answers at {node_url(SPARE)}")
         self.assertTrue(self.serves(SPARE))
 
         self.run_on(SPARE, "rm later/*-cluster.*; mv later backups")
         self.assert_fails(SPARE, REHEARSE, "the cluster's file is not beside it")
 
-        self.assert_fails("n3", f"{older} --take-over", "custos cluster end-era")
-        other = self.site.custos(f"cluster status --node {node_url(SPARE)}", SPARE)["cluster_id"]
-        done = self.run_on("n3", f"custos --json cluster end-era {other}")
-        self.assertIn(node_url(SPARE), str(json.loads(done.stdout)["stopped"]), done.stdout + done.stderr)
-        self.assertFalse(self.serves(SPARE))
+        self.run_on("n3", f"{older} --take-over")
+        self.wait_stopped(SPARE)
 
     def test_the_newest_backup_is_chosen_without_a_clock(self):
         self.set_up_new_site()
@@ -177,7 +191,8 @@ rm -r /var/lib/custos-coordinator .config/custos/context; chown -R root /var/lib
         self.site.set_year(0)
         self.site.systemctl("stop", ["n2", "n3"])
         self.run_on("n1", f"""custos recover --yes; custos host quarantine {HOST} on
-custos backup daily --out backups/a/b; custos host quarantine {HOST} off; custos backup daily --out backups/c
+custos backup daily --out backups/a/b; custos host quarantine {HOST} off --yes
+custos backup daily --out backups/c
 rm backups/c/*-coordinator.*; echo junk > backups/junk.custos-backup; custos server set-aside --yes""")
         printed = self.run_on("n1", RESTORE).stderr
         for pattern in ("the newest that is complete is backups/a/b/",
@@ -189,7 +204,7 @@ rm backups/c/*-coordinator.*; echo junk > backups/junk.custos-backup; custos ser
 
         # The wrong backup is no dead end, and the era that it began ends too.
         self.run_on("n1", "custos server set-aside --yes; custos restore backups/daily-*-cluster.* "
-                          "--passphrase-file secret")
+                          "--passphrase-file secret --take-over --node-key file")
         self.assertEqual(self.wait_success(HOST, f"custos-host attest >&2; {GET_KEY}"), self.key)
         status = self.site.custos(f"cluster status --node {node_url('n1')}", "n1")
         self.assertEqual((status["era"], status.get("rival_eras")), (3, None))

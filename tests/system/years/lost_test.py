@@ -6,7 +6,7 @@ import re
 import shutil
 
 import independent_reader
-from aging_site import main
+from aging_site import main, three_servers
 from bound_site import BIND, BUILD_INITRAMFS, GET_KEY, HOURLY_TIMERS, BoundSiteTest
 from etcd_cluster import EtcdCluster
 from machines import NETWORK
@@ -16,7 +16,6 @@ from release.released_site import ADDRESSES, HOST, LAPTOP, SERVERS, node_url
 from stack import Failed
 
 NODE_DATA = "/var/lib/custos-node"
-SECRET = ".config/custos/backup-passphrase"
 BIND_DEVICES = f"{BIND}; {BUILD_INITRAMFS}; ln -s ~/root /dev/vda2; ln -s ~/data /dev/vdb"
 
 
@@ -38,10 +37,9 @@ class Lost(BoundSiteTest):
         self.set_up_new_site()
         self.run_on(HOST, BIND_DEVICES)
         self.keys = self.site.wait_answer("key list", lambda keys: len(keys) == 3)
-        self.assertIn("backup-passphrase off n1", self.wait_success(LAPTOP, "custos status"))
-        self.copy("n1", SECRET, LAPTOP, "secret")
-        self.run_on("n1", f"rm {SECRET}; custos backup daily")
-        self.assertNotIn("backup-passphrase", self.wait_success(LAPTOP, "custos status"))
+        self.copy("n1", "secret", LAPTOP)
+        self.run_on("n1", "rm secret; custos backup daily")
+        self.wait_success(LAPTOP, "custos status")
 
     def follow(self, heading, block=0):
         """Runs one block of a procedure, and returns what it printed last."""
@@ -49,7 +47,8 @@ class Lost(BoundSiteTest):
         self.assertLessEqual(sum(text.count("\n") for _, text in blocks if "custos join" not in text), 3)
         place, commands = blocks[block]
         for name in place.replace("the administrator's machine", LAPTOP).split(" and "):
-            done = self.run_on(name, re.sub("SERVER-TOKEN", lambda _: self.tokens.pop(), commands))
+            typed = re.sub("custos (join|restore)", rf"\g<0> {three_servers.node_key_option(name)}", commands)
+            done = self.run_on(name, re.sub("SERVER-TOKEN", lambda _: self.tokens.pop(), typed))
             self.tokens += re.findall(r"custos join (\S+)$", done.stdout, re.MULTILINE)
         return done.stdout + done.stderr
 
@@ -79,14 +78,14 @@ class Lost(BoundSiteTest):
         self.run_on("n1", "systemctl stop custos-coordinator")
         self.site.wait_answer("coordinator list")
         self.run_on("n1", "systemctl start custos-coordinator")
-        self.site.wait_answer("audit verify --site", lambda verdict: not verdict["gaps"])
+        self.site.wait_answer("audit verify", lambda verdict: not verdict["gaps"])
         self.run_on(LAPTOP, f"custos --coordinator {node_url('n1')}:8443 host join-token")
         self.assertIn(f"{NETWORK}.{ADDRESSES[LAPTOP]}:",
                       self.run_on(LAPTOP, "custos --json audit tail --actor operator").stdout)
         self.assertTrue(self.report()["complete"])
         self.run_on("n2", f"printf 1 | dd of={NODE_DATA}/audit-copies/n1/1/audit.jsonl bs=1 seek=22 "
                           "conv=notrunc")  # This changes the year of the first record.
-        self.assert_fails(LAPTOP, "custos audit verify --site", "the copy on n2")
+        self.assert_fails(LAPTOP, "custos audit verify", "the copy on n2")
 
     def test_two_of_three_servers(self):
         self.check_audit_trail()
@@ -101,7 +100,7 @@ class Lost(BoundSiteTest):
         self.check_host()
         self.follow("Two of three servers", 1)
         self.check_site()
-        gaps = self.site.wait_answer("audit verify --site")["gaps"]
+        gaps = self.site.wait_answer("audit verify")["gaps"]
         self.assertEqual([gap["log"] for gap in gaps if "went on alone" in gap["message"]], ["n1"], gaps)
         self.assertIn("The log of n1 has a gap: n3 went on alone", str(self.report()["notes"]))
 
@@ -134,7 +133,8 @@ cat >> /etc/custos/$part.toml <<END\n{settings}END\ndone""")
             fail()
             self.follow("etcd")
             etcd.close()
-            self.wait_success(LAPTOP, f"custos host quarantine {HOST} on; custos host quarantine {HOST} off")
+            self.wait_success(LAPTOP, f"custos host quarantine {HOST} on; "
+                                      f"custos host quarantine {HOST} off --yes")
             self.check_site()
             etcd.start_all()
 
@@ -150,15 +150,15 @@ cat >> /etc/custos/$part.toml <<END\n{settings}END\ndone""")
     def test_all_servers(self):
         self.run_on(HOST, "custos-host get-key sold --format hex")
         [sold] = self.site.wait_answer("key list --search sold.ckek", bool)
-        self.run_on(LAPTOP, "custos admin add gone")
+        self.run_on(LAPTOP, "custos admin add gone --role administrator")
         for user in ("left", "stays"):
             self.run_on(LAPTOP, f"echo a long password | custos user add {user} --roles TrustedAdmin "
                                 "--password-file -")
         self.take_last_nights_backup()
         self.run_on(LAPTOP, f"""CUSTOS_YES=1 custos key revoke {sold['id']} --reason sold
-custos admin remove gone; custos host-group create later --hosts {HOST}; custos host quarantine {HOST} on
-custos user remove left; custos user roles stays --set Auditor
-custos audit export --site > audit-records""")
+custos admin remove gone --yes; custos host-group create later --hosts {HOST}
+custos host quarantine {HOST} on; custos user remove left --yes; custos user roles stays --set Auditor --yes
+custos audit export > audit-records""")
         self.site.renew(*SERVERS, "m1")
         self.bring_backups("m1")
         self.copy(LAPTOP, "audit-records", "m1")
@@ -171,7 +171,7 @@ custos audit export --site > audit-records""")
         for name in (HOST, LAPTOP):
             self.run_on(name, "sed -i '/ n1$/d; s/ m1$/ m1 n1.example.org/' /etc/hosts")
         self.wait_result(HOST, GET_KEY, lambda done: "quarantine" in done.stderr)
-        self.wait_success(LAPTOP, f"custos host quarantine {HOST} off")
+        self.wait_success(LAPTOP, f"custos host quarantine {HOST} off --yes")
         self.check_host()
         self.assert_fails(HOST, "custos-host get-key sold --format hex", "revoked")
         self.run_on(HOST, "custos-host get-key new --format hex")
@@ -228,7 +228,7 @@ fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "
         self.follow("A quarantine does not reach a node")
         self.assert_fails(HOST, GET_KEY, "quarantine")
         self.run_on("n2", routes % ("del", "del") + "; systemctl start custos-node")
-        self.wait_success(LAPTOP, f"custos host quarantine {HOST} off")
+        self.wait_success(LAPTOP, f"custos host quarantine {HOST} off --yes")
         self.check_site()
 
     def test_what_needs_no_backup(self):
@@ -240,7 +240,7 @@ fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "
     def test_a_laptop_and_then_a_server_are_stolen(self):
         token = max(self.follow("The administrator's machine is lost").split(), key=len)
         self.assert_fails(LAPTOP, "custos host list", "client certificate")
-        self.run_on(LAPTOP, f"rm -r .config; custos login {token}; cp secret {SECRET}")
+        self.run_on(LAPTOP, f"rm -r .config; custos login {token}")
         self.site.renew("n1")
         self.site.wait_answer("coordinator list")
         self.follow("A server or a backup was stolen")
@@ -248,7 +248,7 @@ fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "
         self.take_last_nights_backup()
         self.assert_fails(LAPTOP, "custos backup verify backups/*-cluster.* --passphrase-file secret",
                           "recovery secret")
-        self.run_on(LAPTOP, f"custos backup verify backups/*-cluster.* --passphrase-file {SECRET}")
+        self.run_on(LAPTOP, "custos backup verify backups/*-cluster.* --passphrase-file new-secret")
 
     def bind_the_servers(self):
         self.site.install_services(self.site.machines["n3"], ["host"])

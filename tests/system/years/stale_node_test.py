@@ -60,14 +60,14 @@ class StaleNode(SiteTest):
 
     def test_commands_name_a_node_that_is_away(self):
         self.run_on(self.follower, "systemctl stop custos-node")
-        for words in (f"host quarantine {HOST} on", "admin remove admin"):
+        for words in (f"host quarantine {HOST} on", "admin remove admin --yes"):
             self.assertIn(f"the node {self.follower} has not confirmed",
                           self.run_on(LAPTOP, f"custos {words}").stderr)
         self.status_of(self.leader, lambda status: any(
             one.get("heard_ms_ago", 0) > 2000 for one in status["members"]))
-        done = self.run_on(LAPTOP, f"custos cluster leave --node {node_url(self.other)}", check=False)
+        done = self.run_on(LAPTOP, f"custos cluster leave --node {node_url(self.other)} --yes", check=False)
         self.assertIn(f"Start or remove {self.follower} first", done.stderr)
-        self.run_on(LAPTOP, f"custos host quarantine {HOST} off")
+        self.run_on(LAPTOP, f"custos host quarantine {HOST} off --yes")
 
     def test_a_leave_at_a_terminal_prints_the_next_step(self):
         code, screen = type_at_terminal(self.site.machines[LAPTOP],

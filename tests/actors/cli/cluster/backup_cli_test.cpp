@@ -135,7 +135,11 @@ TEST_F(backup_cli, restores_a_cluster_with_its_administrators) {
   auto arguments = restoring(at("b"), at("data"));
   EXPECT_EQ(call(arguments), runtime::exit_usage) << "a node needs a name";
   arguments.insert(arguments.end(), {"--node-name", "m1", "--addresses", "m1.example.org,192.0.2.1",
-                                     "--admin-dir", at("admin")});
+                                     "--admin-dir", at("admin"), "--node-key", "file"});
+  EXPECT_EQ(call(arguments), runtime::exit_usage);
+  EXPECT_NE(complained.find("--trial"), std::string::npos) << complained;
+  EXPECT_FALSE(fs::exists(at("admin")));
+  arguments.emplace_back("--take-over");
   auto other = arguments;
   other.insert(other.end(), {"--admin-name", "audrey"});
   EXPECT_EQ(call(other), runtime::exit_usage) << "an auditor is no administrator";
@@ -161,13 +165,23 @@ TEST_F(backup_cli, restores_a_cluster_with_its_administrators) {
   EXPECT_EQ(call(arguments), runtime::exit_cannot_create);
 }
 
+TEST_F(backup_cli, gives_a_trial_its_own_authority) {
+  auto arguments = restoring(at("b"), at("data"));
+  arguments.insert(arguments.end(), {"--node-name", "m1", "--addresses", "m1.example.org",
+                                     "--trial", "--node-key", "file"});
+  ASSERT_EQ(call(arguments), runtime::exit_ok) << complained;
+  const auto node = cluster::node_store::open(at("data")).value();
+  EXPECT_NE(node->keys()->ca_certificate.spki_der(), old.keys.ca_certificate.spki_der());
+}
+
 TEST_F(backup_cli, restores_a_cluster_whose_first_administrator_was_removed) {
   const auto restore_with = [this](const std::string& name, role may) {
     backup::test::put(old.state, object_kind::principal, name, principal{name, may});
     custos::test::write_file(at("b"), old.file({reader}));
     auto arguments = restoring(at("b"), at("data-" + name));
-    arguments.insert(arguments.end(), {"--node-name", "m1", "--addresses", "m1.example.org",
-                                       "--admin-dir", at("login-" + name)});
+    arguments.insert(arguments.end(),
+                     {"--node-name", "m1", "--addresses", "m1.example.org", "--admin-dir",
+                      at("login-" + name), "--take-over", "--node-key", "file"});
     return call(arguments);
   };
   old.state = {};
