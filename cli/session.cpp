@@ -28,6 +28,7 @@
 #include "cli/render.hpp"
 #include "cli/setup/context.hpp"
 #include "cli/setup/local_server.hpp"
+#include "cli/setup/server_login.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "cli/times.hpp"
 #include "cli/vcenter/commands.hpp"
@@ -39,7 +40,6 @@
 #include "messages/protocol/keyprovider/retirement.hpp"
 #include "messages/secrets/secret_bytes.hpp"
 #include "runtime/program/certificate_file.hpp"
-#include "runtime/program/identity.hpp"
 #include "runtime/program/program.hpp"
 #include "runtime/program/tls_groups_option.hpp"
 
@@ -94,7 +94,7 @@ result<std::shared_ptr<http::client>> session::connect() {
   if (auto anchors = crypto::certificates_from_pem(as_bytes(o.trusted_pem)); !anchors)
     return field_error(errc::invalid_argument, options_.ca, anchors.failure().message);
   if (!options_.certificate.empty()) {
-    CUSTOS_TRY(o.identity, runtime::load_identity(options_.certificate, options_.key));
+    CUSTOS_TRY(o.identity, load_login(options_));
   }
   if (answer_bytes_max_)
     o.body_bytes_max = *answer_bytes_max_;

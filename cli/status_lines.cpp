@@ -293,7 +293,7 @@ std::vector<status_line> status_lines(const protocol::overview& site, std::int64
   sheet.add_findings({"Coordinator"});
   for (const auto& cluster : authorities) {
     sheet.add_summary("Servers", nodes_line(cluster, is_for_people), cluster.cluster);
-    sheet.add_findings({"Server", "Disk space", "Clock"}, cluster.cluster);
+    sheet.add_findings({"Server", "Disk space", "Clock", "Node key"}, cluster.cluster);
   }
   if (!site.trusted.empty()) {
     sheet.add_summary("Hosts", hosts_line(site, sheet.has("hosts-cut-off")));

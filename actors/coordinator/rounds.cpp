@@ -8,6 +8,7 @@
 #include "actors/coordinator/people/credentials.hpp"
 #include "actors/coordinator/people/key_list_calls.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
+#include "actors/coordinator/servers/open_enrolment.hpp"
 #include "actors/coordinator/status/finding_board.hpp"
 #include "actors/coordinator/status/overview_routes.hpp"
 #include "adapters/http/encoding.hpp"
@@ -96,6 +97,7 @@ void rounds::run() {
   start_on_actor(in_, repeat_withdrawal(in_.own->connection_name));
   start_on_actor(in_, repeat_listed_withdrawals());
   start_reading(in_, follow_rekey(in_));
+  start_on_actor(in_, close_unneeded_enrolments(in_));
   if (++count_ % rounds_per_retirement == 0)
     retire_images(in_);
   if (std::abs(now - bindings_completed_at_) >= binding_round_interval_s) {

@@ -30,7 +30,7 @@ result<cluster::client_credentials> create_cluster(const session& s, const std::
     made.failure().message += ". To keep the node key in a file instead, add --node-key file";
   if (!made)
     return made.failure();
-  warn_of_key_file(s, init.node_key.choice);
+  note_key_file(s, node_data_folder, init.node_key.choice);
   return std::move(made->administrator);
 }
 

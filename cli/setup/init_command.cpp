@@ -18,7 +18,6 @@
 #include "cli/setup/setup_commands.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config_commands.hpp"
-#include "messages/configuration/editable.hpp"
 #include "messages/protocol/impact/consent.hpp"
 #include "messages/protocol/inventory_lists.hpp"
 #include "messages/protocol/token_requests.hpp"
@@ -102,9 +101,6 @@ result<void> configure_site(session& s, const site_arguments& a) {
   CUSTOS_CHECK(ensure_created(s, clusters_path, protocol::encode(authority)));
   CUSTOS_CHECK(ensure_created(s, clusters_path + "/" + segment(a.name) + "/members",
                               protocol::encode(node)));
-  cluster::editable<attestation_settings> settings;
-  settings->open_enrolment = false;
-  CUSTOS_CHECK(s.ask("PATCH", below(own_trust_path(s), "settings"), settings.document()));
   CUSTOS_CHECK(ensure_created(s, clusters_path, protocol::encode(fleet)));
   CUSTOS_CHECK(s.ask("PUT", clusters_path + "/" + first_fleet + "/following",
                      bj::object{{"trust_authority_cluster", a.name}}));
@@ -143,6 +139,7 @@ result<void> build_site(const session& s, const site_arguments& a,
                         const std::filesystem::path& context) {
   const auto unfinished = context.parent_path() / "init-unfinished";
   CUSTOS_TRY(const bool continues, check_can_build(a, unfinished, context));
+  CUSTOS_CHECK(a.server.check_node_key());
   CUSTOS_TRY(const auto secret, new_secret::prepare(s, a.secret));
   if (!continues)
     CUSTOS_CHECK(record_beginning(a, unfinished));
@@ -215,6 +212,7 @@ result<void> init_site(session& s, const site_arguments& given) {
     return field_error(errc::invalid_argument, "--address",
                        "the site was set up as `custos init " + *finished +
                            "`, and this command does not move it. Leave the option out");
+  CUSTOS_CHECK(a.server.check_node_key());
   global_options options;
   apply_context(context, options);
   session admin(options);

@@ -18,10 +18,12 @@ struct node_overview {
   std::optional<std::int64_t> clock_ahead_s = {};    ///< Compared with the machine that has asked.
   std::optional<bool> has_other_history = {};        ///< Its cluster id differs from the others'.
   std::optional<backup_night> unreported_night = {}; ///< As in cluster_report.
+  /// These two are set if the node key is in a file.
+  std::optional<bool> has_unchosen_key_file = {}, has_unused_tpm = {};
 };
 BOOST_DESCRIBE_STRUCT(node_overview, (),
                       (node, answers, problem, disk_free_percent, clock_ahead_s, has_other_history,
-                       unreported_night))
+                       unreported_night, has_unchosen_key_file, has_unused_tpm))
 
 struct provider_overview {
   std::string provider, health, detail;
@@ -69,12 +71,13 @@ struct authority_overview {
   /// When the first key was made, or 0 if there is none. It is read only while no backup has left
   /// the servers. With over 100 keys, it may be the time of a later one.
   std::optional<std::int64_t> first_key;
+  std::optional<bool> is_enrolment_chosen; ///< This is set if enrolment is open.
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
                       (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
                        key_providers_unknown, locked_out, locked_out_unknown, unmatched,
                        last_stored_backup, refused_keys, is_rekeying, rekey_unknown, not_in_backup,
-                       held_keys_locked, rival_eras, software, first_key))
+                       held_keys_locked, rival_eras, software, first_key, is_enrolment_chosen))
 
 /// In `examples`, the results of boot checks have this prefix, and states have none.
 inline constexpr std::string_view boot_examples_prefix = "boot-";

@@ -36,7 +36,7 @@ constexpr std::string_view all_examples = R"(
 # custos cluster token
   custos cluster token --node https://n1.example.org --out n2.token
 # custos cluster certificate
-  custos cluster certificate --name ann --node https://n1.example.org --out-dir ~/custos
+  custos cluster certificate --name ann --role administrator --node https://n1.example.org --out-dir ~/custos
   custos cluster certificate --name bob --role auditor --node https://n1.example.org
 # custos cluster status
   custos cluster status
@@ -78,7 +78,8 @@ constexpr std::string_view all_examples = R"(
 # custos coordinator use-log
   custos coordinator use-log etcd
 # custos restore
-  custos restore backups --passphrase-file secret
+  custos restore backups --passphrase-file secret --take-over
+  custos restore backups --passphrase-file secret --trial
 # custos recover
   custos recover
 # custos backup enable
@@ -439,7 +440,7 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
 # custos backup show
   custos backup show prod.custos-backup --recipient-key backup.key
 # custos backup restore
-  custos backup restore prod.custos-backup --recipient-key backup.key --data-dir /var/lib/custos-node --admin-dir ~/custos
+  custos backup restore prod.custos-backup --recipient-key backup.key --data-dir /var/lib/custos-node --admin-dir ~/custos --take-over
 # custos backup restore-object
   custos backup restore-object prod.custos-backup provider/disk --recipient-key backup.key
 # custos principal

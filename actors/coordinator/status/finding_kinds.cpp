@@ -45,6 +45,12 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
     {"disk-low", severity::warning, "Disk space", own,
      "Server {subjects} has only {detail} % of its disk free.",
      "{subjects} has only {detail} % free"},
+    {"node-key-in-file", severity::warning, "Node key", own,
+     "Server {subjects} keeps its node key in a file, which nobody has asked for, so its disk "
+     "reveals every key. Stop its node, and move the key or confirm the file.",
+     "{subjects} has it in a file, so its disk reveals every key"},
+    {"node-key-not-in-tpm", severity::notice, "Node key", own,
+     "Server {subjects} has a TPM, but was told to keep its node key in a file."},
 
     {"no-hosts", severity::notice, "Hosts", summed, "No host has joined yet."},
     {"hosts-cut-off", severity::critical, "Hosts", summed, "No joined host reaches the site."},
@@ -124,7 +130,11 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "Old keys of {provider} stay shared. End that after the hosts have rewrapped them.",
      "{provider}: old keys stay shared; after hosts rewrapped them:"},
     {"enrolment-open", severity::warning, "Enrolment", own,
-     "Enrolment is open, so any machine with a trusted TPM can attest.",
+     "Enrolment is open, so any machine with a trusted TPM can attest. It closes by itself once "
+     "all hosts are bound.",
+     "open: any machine with a trusted TPM can attest"},
+    {"enrolment-opened", severity::notice, "Enrolment", own,
+     "An administrator has opened enrolment, so any machine with a trusted TPM can attest.",
      "open: any machine with a trusted TPM can attest"},
     {"strangers-admitted", severity::notice, "Enrolment", own,
      "The nodes admit {hosts} that did not join.",

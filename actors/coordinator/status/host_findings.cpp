@@ -114,7 +114,8 @@ void judge_hosts(const protocol::overview& site, site_findings& out) {
         {.code = "verdicts-missing", .detail = missing, .remedy = "custos cluster status"});
   for (const auto& cluster : site.trust_authority) {
     if (cluster.open_enrolment == true)
-      out.push_back({.code = "enrolment-open",
+      out.push_back({.code = cluster.is_enrolment_chosen.value_or(false) ? "enrolment-opened"
+                                                                         : "enrolment-open",
                      .cluster = cluster.cluster,
                      .remedy = "custos trust settings --open-enrolment false"});
     else if (cluster.open_enrolment && site.unlisted_hosts > 0)

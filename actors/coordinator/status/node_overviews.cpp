@@ -54,6 +54,10 @@ protocol::authority_overview overview_of_nodes(const std::string& cluster,
          {&report.problem, &report.serving_problem, &report.log_problem})
       if (node.problem.empty())
         node.problem = *problem;
+    if (const auto& file = report.node_key_file) {
+      node.has_unchosen_key_file = !file->is_chosen;
+      node.has_unused_tpm = file->has_tpm;
+    }
     node.unreported_night = report.unreported_night;
     node.disk_free_percent = report.disk_free_percent;
     if (report.time > 0)

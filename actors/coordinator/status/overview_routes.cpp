@@ -18,6 +18,7 @@
 #include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"
+#include "actors/coordinator/servers/open_enrolment.hpp"
 #include "actors/coordinator/software/software_hosts.hpp"
 #include "actors/coordinator/status/certificate_list.hpp"
 #include "actors/coordinator/status/node_overviews.hpp"
@@ -105,6 +106,8 @@ async<> add_enrolment(cluster_nodes nodes, authority_overview& to) {
   if (settings && !settings->objects.empty()) {
     const auto stored = decode_stored<attestation_settings>(settings->objects.front().document);
     to.open_enrolment = stored.open_enrolment;
+    if (const auto& ports = nodes.calls().ports(); stored.open_enrolment)
+      to.is_enrolment_chosen = was_enrolment_closed(ports, to.cluster, ports.now());
   }
   co_return result<void>();
 }

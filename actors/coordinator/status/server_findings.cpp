@@ -25,6 +25,12 @@ void judge_node(const std::string& cluster, const protocol::node_overview& node,
     add("other-history", "", "custos cluster status");
   if (node.disk_free_percent && *node.disk_free_percent < free_percent_min)
     add("disk-low", std::to_string(*node.disk_free_percent), "custos audit archive");
+  const char* const move_key =
+      "custos cluster rotate-node-key --data-dir /var/lib/custos-node --node-key tpm";
+  if (node.has_unchosen_key_file.value_or(false))
+    add("node-key-in-file", "", move_key);
+  else if (node.has_unused_tpm.value_or(false))
+    add("node-key-not-in-tpm", "", move_key);
   if (const auto ahead = node.clock_ahead_s.value_or(0); std::abs(ahead) > clock_difference_s_max)
     add("clock-off",
         std::to_string(std::abs(ahead)) + (ahead > 0 ? " s ahead of " : " s behind ") + other_clock,
