@@ -301,6 +301,9 @@ uninstall_packages() {
       done
     fi
   done
+  for package in $chosen; do
+    is_managed "$package" || may_remove "$package" || refuse "A disk is still bound."
+  done
   for package in $chosen; do uninstall_package "$package"; done
   if [ -z "$staying" ] && [ -d $STATE ]; then
     rm -f $STATE/.new $STATE/version $STATE/install.sh $STATE/lifecycle.sh

@@ -77,22 +77,27 @@ after_upgrade() {
   [ -z "$(unit_of "$1")" ] || ask_systemd try-restart "$(unit_of "$1")"
 }
 
+# check_unbound PACKAGE FILE DISKS COMMAND: fails if FILE lists bound disks, unless CUSTOS_YES is 1.
+check_unbound() {
+  [ -e "$2" ] && [ "${CUSTOS_YES:-}" != 1 ] || return 0
+  echo "$1: not removed, because this machine needs it to open its bound $3." \
+    "Run 'custos-host $4' for each of them first. To remove it anyway, set CUSTOS_YES=1." >&2
+  return 1
+}
+
+# Fails if a disk would no longer open without the package.
+may_remove() {
+  case $1 in
+    custos-host | custos-host-initramfs)
+      check_unbound "$1" /etc/custos/root/initramfs.json "root volumes" unbind-root || return
+      ;;
+  esac
+  [ "$1" = custos-host ] || return 0
+  check_unbound "$1" /etc/custos/volumes/volumes.json "data volumes" unbind &&
+    check_unbound "$1" /etc/custos/volumes/datasets.json "ZFS datasets" unbind
+}
+
 before_removal() {
-  if [ "$1" = custos-host ] && [ -e /etc/custos/volumes/volumes.json ]; then
-    echo "custos-host: warning: this machine has data volumes that are bound to Custos." \
-      "Without this package, they open only with a passphrase or the recovery key." >&2
-  fi
-  if [ "$1" = custos-host ] && [ -e /etc/custos/volumes/datasets.json ]; then
-    echo "custos-host: warning: this machine has ZFS datasets that are bound to Custos." \
-      "Without this package, they open only with the recovery key." >&2
-  fi
-  if [ -e /etc/custos/root/initramfs.json ]; then
-    bound="$1: warning: this machine has volumes that Custos opens at boot."
-    case $1 in
-      custos-host) echo "$bound Updates are no longer announced, and sealed recovery keys cannot be shown." ;;
-      custos-host-initramfs) echo "$bound The next initramfs will ask for a passphrase or the recovery key." ;;
-    esac >&2
-  fi
   if [ -f "/usr/lib/systemd/system/$(unit_of "$1")" ]; then
     ask_systemd stop "$(unit_of "$1")"
     try_systemctl --no-reload disable "$(unit_of "$1")"

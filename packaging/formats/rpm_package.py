@@ -115,7 +115,8 @@ def _scriptlets(package: Package) -> list[str]:
         "%post", functions,
         f"if [ $1 -eq 1 ]; then after_install {name}; else after_upgrade {name}; fi <<'TEXT'",
         f"{_literal(package.greeting)}TEXT",
-        "%preun", functions, f"[ $1 -ne 0 ] || before_removal {name}",
+        "%preun", functions, f"[ $1 -ne 0 ] || may_remove {name} || exit 1",
+        f"[ $1 -ne 0 ] || before_removal {name}",
         "%postun", functions, f"[ $1 -ne 0 ] || after_removal {name}",
         *([POLICY_TRIGGER, functions, "cat >/dev/null", "complete_policy", BOOT_LOADER_TRIGGER]
           if name == "custos-host" else [])]

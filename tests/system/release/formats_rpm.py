@@ -51,7 +51,7 @@ def check(test, programs):
     check_trigger(test)
     test.upgrades("rpm --upgrade /next/*.rpm")
     test.same("after the upgrade", [test.state(f"custos-{one}")[0] for one in PROGRAMS], ["enabled"] * 3)
-    test.uninstalls("rpm --erase $(rpm --query --all 'custos*')",
+    test.uninstalls("rpm --erase", "$(rpm --query --all 'custos*')",
                     ["/etc/custos/coordinator.toml.rpmsave", "/etc/custos/host.toml.rpmsave"])
 
 

@@ -98,7 +98,7 @@ def check(test, programs):
     check_upgrade(test)
     refuses(test, f"{NEXT} uninstall custos-host", "custos-host-initramfs needs custos-host")
     test.run(f"echo mine >{PAGE}; echo mine >/usr/share/doc/custos/notes; rm -r /opt/this /opt/next")
-    test.uninstalls(f"sh {KEPT_SCRIPT} uninstall custos {SERVICES} custos-host-initramfs",
+    test.uninstalls(f"sh {KEPT_SCRIPT} uninstall", f"custos {SERVICES} custos-host-initramfs",
                     [PAGE, "/usr/share/doc/custos", "/usr/share/doc/custos/notes",
                      *(f"/etc/custos/{one}.toml" for one in ("coordinator", "host", "node"))])
 

@@ -31,7 +31,7 @@ Suites: stable
 Components: main
 Signed-By: /etc/apt/keyrings/custos.gpg
 """
-BOUND = "warning: this machine has volumes that Custos opens at boot"
+BOUND = "not removed, because this machine needs it to open its bound root volumes"
 
 
 class Formats(Test):
@@ -81,12 +81,13 @@ class Formats(Test):
         self.opens()
         self.same("what is held", self.held(), before)
 
-    def uninstalls(self, script, kept):
-        """The removal warns of bound volumes, stops everything, and leaves only data and the files `kept`."""
+    def uninstalls(self, command, packages, kept):
+        """A bound volume stops the removal. With consent it stops everything, and leaves only data and the
+        files `kept`."""
         self.run("mkdir /etc/custos/root; echo {} >/etc/custos/root/initramfs.json")
-        self.said = self.output(script)
-        for package in ("custos-host", "custos-host-initramfs"):
-            self.contains(self.said, f"{package}: {BOUND}")
+        self.refused(f"{command} custos-host-initramfs", BOUND)
+        self.run("test -e /usr/libexec/custos-initramfs/functions")
+        self.said = self.output(f"env CUSTOS_YES=1 {command} {packages}")
         self.same("warnings", self.said.count("custos: warning"), 0)
         self.same("units", self.run("systemctl list-units --no-legend --state=active 'custos*'").stdout, "")
         for program in PROGRAMS:

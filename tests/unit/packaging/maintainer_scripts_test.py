@@ -1,35 +1,25 @@
-"""The question before a removal, and the announcement after dracut's trigger. dpkg and debconf are real, and
-work in a folder of their own."""
+"""The guard before a removal, and the announcement after dracut's trigger. dpkg is real, and works in a
+folder of its own."""
 
 import os
 import pathlib
+import shlex
 import subprocess
 import tempfile
 import unittest
 
 DEBIAN = pathlib.Path(__file__).resolve().parents[3] / "debian"
 PACKAGES = ("custos-host", "custos-host-initramfs")
-DEBCONF = """Config: config
-Templates: templates
-
-Name: config
-Driver: File
-Filename: {0}/config.dat
-
-Name: templates
-Driver: File
-Filename: {0}/templates.dat
-"""
+BOUND = {"root/initramfs.json": PACKAGES, "volumes/volumes.json": PACKAGES[:1],
+         "volumes/datasets.json": PACKAGES[:1]}
 
 
 class Machine(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.write("var/lib/dpkg/status", "")
-        self.write("debconf.conf", DEBCONF.format(self.root))
         self.environment = {"PATH": f"{self.root}/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C",
-                            "DEBCONF_SYSTEMRC": f"{self.root}/debconf.conf", "HOME": str(self.root),
-                            "DEBIAN_FRONTEND": "noninteractive"}
+                            "HOME": str(self.root)}
 
     def write(self, name, text, mode=0o755):
         path = self.root / name
@@ -40,7 +30,7 @@ class Machine(unittest.TestCase):
 
     def script(self, name):
         """Returns a file of debian/ whose paths lead into this machine."""
-        text = (DEBIAN / name).read_text(encoding="utf-8").replace("_Description", "Description")
+        text = (DEBIAN / name).read_text(encoding="utf-8")
         for path in ("/etc/", "/run/", "/var/lib/"):
             text = text.replace(path, f"{self.root}{path}")
         return text
@@ -64,44 +54,43 @@ class Machine(unittest.TestCase):
 
 
 class Removal(Machine):
-    def prerm(self, package, action="remove", typed=None):
-        self.write(f"{package}.templates", self.script(f"{package}.templates"))
-        program = self.write(f"{package}.prerm", self.script(f"{package}.prerm"))
-        if typed is None:
-            return self.call(program, action)
-        # This frontend needs a terminal.
-        return self.call("script", "--quiet", "--return", "--command", f"{program} {action}", os.devnull,
-                         given=f"{typed}\n", DEBIAN_FRONTEND="teletype", TERM="dumb", LINES="99")
+    def install(self, package):
+        self.dpkg("--install", self.package(package, prerm=self.script(f"{package}.prerm")))
 
-    def test_a_person_is_asked_every_time_and_a_script_is_warned(self):
-        self.write("etc/custos/root/initramfs.json", "{}")
+    def remove(self, package, *before, **environment):
+        line = ("dpkg", f"--root={self.root}", f"--log={os.devnull}", "--force-script-chrootless",
+                "--force-not-root", "--remove", package)
+        return self.call(*((*before, shlex.join(line), os.devnull) if before else line), **environment)
+
+    def may_remove(self, package, **environment):
+        """Returns the decision of the rpm packages and the tarball."""
+        functions = self.write("lifecycle.sh", self.script("../packaging/formats/lifecycle.sh"))
+        return self.call("sh", "-euc", f". {functions}; may_remove {package}", **environment).returncode == 0
+
+    def test_a_bound_disk_stops_a_removal_with_and_without_a_terminal_but_no_upgrade(self):
+        for file, packages in BOUND.items():
+            bound = self.write(f"etc/custos/{file}", "{}")
+            for package in PACKAGES:
+                with self.subTest(file=file, package=package):
+                    self.install(package)
+                    self.install(package)
+                    self.assertEqual(self.may_remove(package), package not in packages)
+                    if package not in packages:
+                        self.assertEqual(self.remove(package).returncode, 0)
+                        continue
+                    for terminal in ((), ("script", "--quiet", "--return", "--command")):
+                        done = self.remove(package, *terminal)
+                        self.assertEqual(done.returncode, 1)
+                        self.assertIn("Run 'custos-host unbind", done.stdout + done.stderr)
+                    self.assertTrue(self.may_remove(package, CUSTOS_YES="1"))
+                    self.assertEqual(self.remove(package, CUSTOS_YES="1").returncode, 0)
+            bound.unlink()
+
+    def test_nothing_stops_a_removal_without_bound_disks(self):
         for package in PACKAGES:
-            with self.subTest(package):
-                for typed, code in (("yes", 0), ("no", 1)):
-                    done = self.prerm(package, typed=typed)
-                    self.assertIn(f"Remove {package} although volumes are bound?", done.stdout)
-                    self.assertEqual(done.returncode, code, done.stdout)
-                done = self.prerm(package)
-                self.assertEqual(done.returncode, 0, done.stderr)
-                self.assertIn("volumes that Custos opens at boot", done.stderr)
-
-    def test_a_preseeded_no_stops_unattended_removals_but_no_upgrade(self):
-        self.write("etc/custos/root/initramfs.json", "{}")
-        for package in PACKAGES:
-            self.call("debconf-set-selections", given=f"{package} {package}/remove-while-bound boolean false")
-            self.assertEqual([self.prerm(package).returncode for _ in range(2)], [1, 1])
-            done = self.prerm(package, "upgrade")
-            self.assertEqual((done.returncode, done.stderr), (0, ""))
-
-    def test_bound_data_volumes_cause_a_warning(self):
-        self.write("etc/custos/volumes/volumes.json", "{}")
-        self.assertIn("data volumes that are bound", self.prerm("custos-host").stderr)
-        self.assertEqual(self.prerm("custos-host", "upgrade").stderr, "")
-
-    def test_nothing_is_asked_without_bound_volumes(self):
-        for package in PACKAGES:
-            done = self.prerm(package)
-            self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", ""))
+            self.install(package)
+            done = self.remove(package)
+            self.assertEqual((done.returncode, done.stderr, self.may_remove(package)), (0, "", True))
 
 
 class DracutTrigger(Machine):
