@@ -117,11 +117,6 @@ resume_device() {
   systemd-escape --unescape --path -- "${escaped:-unknown}" || echo /unknown
 }
 
-# Without resume=, systemd 254 and later take the device from an EFI variable that nothing measures.
-firmware_names_resume_device() {
-  any_exists /sys/firmware/efi/efivars/HibernateLocation-* && ! has_argument 'resume=*'
-}
-
 case $1 in
   fetch)
     modprobe -qa tpm_crb tpm_tis
@@ -147,11 +142,7 @@ case $1 in
     ;;
   resume)
     mark_end
-    device=$(resume_device "${2:-}")
-    may_resume_from "$device" || exit 1
-    if holds_secrets && firmware_names_resume_device; then
-      custos-host check-root --device "$device" || exit 1
-    fi
+    may_resume "$(resume_device "${2:-}")" || exit 1
     ;;
   check)
     mark_end

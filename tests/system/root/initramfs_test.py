@@ -356,18 +356,39 @@ class Boots(root_disk_test.Site):
             self.assertEqual(self.visible_firmware(kind, {OPTIONS: "x"}, "custos.unlock=0", without_room),
                              {OPTIONS})
 
-    def test_the_firmware_can_name_only_a_verified_volume_for_resuming(self):
+    def test_dracut_resumes_only_from_a_verified_volume(self):
         box = self.box
         self.bind("root")
         kind, = self.initramfses(lambda: box.mount_system("root"), [Dracut])
-        for arguments, expected in ("", ["root"]), ("resume=/dev/sdc ro", ["root", "sdc"]):
+        for arguments, expected in (("", ["root"]), ("resume=/dev/sdc ro", ["root"]),
+                                    ("custos.unlock=0", ["sdc"])):
             self.unlock(kind, arguments)
-            box.write("sys/firmware/efi/efivars/HibernateLocation-8cf2644b-4b0b-428f-9387-6d876050dc67", "{}")
             box.add_device("sdc")
             command = kind.command_of("systemd-hibernate-resume.service")
-            resumed = [device for device in ("root", "sdc") if box.add_node(device) and "resumes" in
+            devices = ("root", "sdc") if box.is_open("root") else ("sdc",)
+            resumed = [device for device in devices if box.add_node(device) and "resumes" in
                        box.run(f"! {command.replace('%i', f'dev-{device}')} || echo resumes")]
             self.assertEqual(resumed, expected)
+
+    def test_initramfs_tools_resumes_only_from_a_verified_volume(self):
+        box = self.box
+        self.bind("root")
+        kind, = self.initramfses(lambda: box.mount_system("root"), [InitramfsTools])
+
+        def resume_device(device, arguments=""):
+            self.power_on(arguments)
+            box.write("conf/param.conf", f"export resume=/dev/{device} starttime=0\n")
+            box.add_node(box.add_device("sdc"))
+            box.finish(kind.start_fetching())
+            return box.run(kind.INIT + 'printf %s "$resume"')
+        for device in ("sdc", "absent"):
+            self.assertEqual(resume_device(device), "")
+            self.assertIn(f"/dev/{device} is not on verified volumes", box.screen)
+            box.mount_system("root")
+            self.expect_start(kind)
+        self.assertEqual(resume_device("sdc", "custos.unlock=0"), "/dev/sdc")
+        self.stack.stop("n1")
+        self.assertEqual(resume_device("sdc"), "")
 
     def unplug(self, *volumes):
         for volume in volumes:
@@ -437,7 +458,7 @@ class Boots(root_disk_test.Site):
         kind, = self.initramfses(lambda: box.mount_system("root"), [Dracut])
         # The script that gets the keys has not run. A resumed system must not pass for an initramfs.
         self.power_on()
-        self.assertTrue(resumes_from(box.add_device("sdc")))
+        self.assertFalse(resumes_from(box.add_device("sdc")))
         self.expect_marks(LEAVE)
 
         Volume(self.volumes, "--uuid", data.uuid)
