@@ -7,6 +7,7 @@
 #include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/consumer/login_token.hpp"
+#include "runtime/host/consumer/yes_flag.hpp"
 #include "runtime/host/disks/disk_commands.hpp"
 #include "runtime/host/host_process.hpp"
 #include "runtime/host/inspect.hpp"
@@ -212,6 +213,7 @@ private:
                        [this] { return stop_measuring(for_software_); })})
       c->add_flag("--no-rebuild", for_software_.keeps_initramfs,
                   "Leave it to you to rebuild the initramfs");
+    add_yes_flag(group->get_subcommand("off"), for_software_.yes);
     auto* const c = add_to_group(
         "upload",
         "Upload the installed packages that the site lacks; exit code 0 if it then has all",
@@ -256,7 +258,8 @@ private:
     add_context(c, for_get_.from,
                 "Text bound to the key, without which it cannot be opened. It is kept in "
                 "FILE.context when the key is created, and read from there");
-    add_number(c, "--bytes", for_get_.key_bytes, 16, 64, "Length of a new key in bytes");
+    add_number(c, "--bytes", for_get_.key_bytes, 16, 64, "Length of the key in bytes")
+        ->each([this](const std::string&) { for_get_.has_key_bytes = true; });
     add_file(c, "--out", for_get_.to.out,
              "Output for the key: a file on tmpfs (mode 0400); -: standard output")
         ->capture_default_str();
@@ -266,6 +269,7 @@ private:
     add_wait(c);
     c->add_flag("--force", for_get_.to.force,
                 "Write the key even to a terminal or to a file on a disk");
+    add_yes_flag(c, for_get_.to.yes);
   }
 
   void add_put_key() {
@@ -276,7 +280,7 @@ private:
     c->add_option("--provider", for_put_.to.provider, "Key provider that protects the key")
         ->required();
     add_file(c, "--ciphertext", for_put_.to.ciphertext,
-             "File for the ciphertext, which must not exist")
+             "File for the ciphertext; one that exists must have the same key")
         ->required();
     add_file(c, "--in", for_put_.in, "File with the key; -: standard input")->capture_default_str();
     add_choice(c, "--format", for_put_.format, {"raw", "hex", "base64"},

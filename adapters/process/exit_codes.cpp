@@ -1,5 +1,6 @@
 #include "adapters/process/exit_codes.hpp"
 
+#include "adapters/process/consent.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
 
@@ -10,6 +11,8 @@ namespace custos::runtime {
 int exit_code_of(const error& e) {
   if (e.check == rocksdb::data_format_check)
     return exit_configuration;
+  if (e.check == usage_check)
+    return exit_usage;
   switch (e.code) {
   case errc::unavailable:
   case errc::timeout:

@@ -1,6 +1,7 @@
 #include "runtime/host/host_join.hpp"
 
 #include "adapters/async/scope.hpp"
+#include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/http/patient_client.hpp"
 #include "messages/causes.hpp"
@@ -163,8 +164,19 @@ async<host_membership> join_coordinator(joining_host self, crypto::secret_bytes 
   o.pinned.push_back(token.ca_fingerprint);
   o.identity = self.identity;
   CUSTOS_CO_TRY(auto client, http::create_patient_client(self.pool, std::move(o)));
+  auto& managers = self.managers;
+  const auto digest = crypto::hex(crypto::hmac_sha256(
+      token.secret.reveal_secret(), {as_bytes("joined " + self.name + " " + url.value_or(""))}));
   join_attempt attempt(std::move(self), std::move(token), std::move(client));
-  co_return co_await attempt.join(std::move(url));
+  auto joined = co_await attempt.join(std::move(url));
+  if (joined)
+    CUSTOS_CO_CHECK(managers.keep_token_digest(digest));
+  // A script may repeat its join after the token has expired.
+  else if (auto member = managers.joined(); member &&
+                                            joined.failure().code == errc::unauthenticated &&
+                                            managers.has_joined_with(digest))
+    co_return *std::move(member);
+  co_return joined;
 }
 
 } // namespace

@@ -19,6 +19,7 @@ constexpr std::string_view key = "membership";
 /// This has its own key, because earlier releases refuse a membership with unknown members.
 constexpr std::string_view outbound_key = "outbound";
 constexpr std::string_view kept_name_key = "name";
+constexpr std::string_view token_digest_key = "joined-with";
 constexpr std::string_view coordinators_key = "coordinators";
 constexpr std::string_view withdrawn_key = "withdrawn-keys";
 constexpr std::string_view ca_links_key = "ca-links";
@@ -204,6 +205,17 @@ result<void> host_managers::keep_name(const std::string& name) {
   return store_->write(batch);
 }
 
+bool host_managers::has_joined_with(const std::string& digest) const {
+  const auto found = store_->get(token_digest_key);
+  return found && *found && as_text(**found) == digest;
+}
+
+result<void> host_managers::keep_token_digest(const std::string& digest) {
+  rocksdb::write_batch batch;
+  batch.put(std::string(token_digest_key), digest);
+  return store_->write(batch);
+}
+
 result<void> host_managers::leave() {
   CUSTOS_CHECK(keep_name(""));
   if (configured_)
@@ -213,6 +225,7 @@ result<void> host_managers::leave() {
   batch.erase(std::string(key));
   batch.erase(std::string(outbound_key));
   batch.erase(std::string(coordinators_key));
+  batch.erase(std::string(token_digest_key));
   CUSTOS_CHECK(store_->write(batch));
   change_to({});
   const std::lock_guard guard(mutex_);

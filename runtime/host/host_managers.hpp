@@ -58,6 +58,11 @@ public:
   /// Stores that name, which the agent uses from its next start until the host leaves.
   result<void> keep_name(const std::string& name);
 
+  /// Returns whether this digest of a token is that of the host's last complete join.
+  [[nodiscard]] bool has_joined_with(const std::string& digest) const;
+  /// Stores that digest until the host leaves. Fails if the store does.
+  result<void> keep_token_digest(const std::string& digest);
+
   /// Returns the URLs of the coordinators that take over from each other, if the host has any.
   [[nodiscard]] std::vector<std::string> coordinators() const;
   /// Stores a list of them, with commas between the URLs. It waits for the disk if the list is new.

@@ -39,6 +39,8 @@ void add_conventions(const std::string& program, manual_notes& to) {
                  "Log of systemd's measurements, read by the same command."}};
     return;
   }
+  if (program == "custos-host")
+    to.environment.emplace_back("CUSTOS_YES", "If it is 1, it has the effect of `--yes`.");
   to.environment.emplace_back("NOTIFY_SOCKET", "Set by systemd: the socket on which the program "
                                                "reports that it is ready, and that it stops.");
   const auto file = "/etc/custos/" + program.substr(program.find('-') + 1) + ".toml";

@@ -64,7 +64,8 @@ inline constexpr std::string_view server_examples = R"(
   custos-host unlock-volume --device /dev/vdb --token-id 0 < metadata.json
 # custos-host bind-root
   custos-host bind-root /dev/vda2
-  custos-host bind-root /dev/vda2 --provider disk --recovery-recipient recovery.pub
+  custos-host bind-root /dev/vda2 --recovery-recipient recovery.pub
+  custos-host bind-root /dev/vda2 --replace
   custos-host bind-root /dev/vdb1 --key-file /etc/keys/data.key
 # custos-host unbind-root
   custos-host unbind-root /dev/vda2

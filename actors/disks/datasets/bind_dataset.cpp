@@ -3,14 +3,17 @@
 #include "actors/disks/datasets/commands.hpp"
 #include "actors/disks/datasets/dataset_tree.hpp"
 #include "actors/disks/datasets/wrapping_key.hpp"
+#include "actors/disks/root/bind/bind_plan.hpp"
 #include "actors/disks/root/bind/passphrase.hpp"
 #include "actors/disks/root/bind/recovery_key.hpp"
 #include "actors/disks/root/bind/volume_key.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/process/consent.hpp"
 #include "adapters/process/exit_codes.hpp"
 #include "adapters/process/password_input.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/zfs/datasets.hpp"
+#include "messages/protocol/rekey/service_rekey.hpp"
 
 #include <algorithm>
 
@@ -28,9 +31,11 @@ const known_dataset* entry_with_guid(const dataset_list& all, const std::string&
 }
 
 result<zfs::dataset> check_bindable_dataset(const root::bind_options& o) {
-  if (o.from_clevis)
-    return field_error(errc::invalid_argument, "--from-clevis",
-                       "Clevis binds only LUKS volumes. Leave the option out");
+  if (o.from_clevis || o.has_boot_wait || o.has_crypttab)
+    return runtime::usage_error(o.from_clevis     ? "--from-clevis"
+                                : o.has_boot_wait ? "--boot-wait-seconds"
+                                                  : "--crypttab",
+                                "it applies only to LUKS volumes. Leave it out");
   CUSTOS_TRY(const auto tree, zfs::list_tree(o.device));
   CUSTOS_CHECK(check_encryption_root(tree.front()));
   CUSTOS_CHECK(check_descendants(tree));
@@ -56,24 +61,88 @@ result<known_dataset> entry_to_bind(const dataset_list& all, const zfs::dataset&
   return out;
 }
 
-/// Loads the current key unless it is loaded. A passphrase that was given must be right.
-result<void> load_current_key(const zfs::dataset& top, const result<working_key>& working,
-                              const root::bind_options& o) {
+/// Returns the dataset's current key, or an empty one if it is loaded and unknown. A passphrase
+/// that was given must be right.
+result<crypto::secret_bytes> find_current_key(const zfs::dataset& top,
+                                              const result<working_key>& working,
+                                              const root::bind_options& o) {
   const bool is_given = !o.password_file.empty() || !o.key_file.empty();
-  if (top.is_key_loaded && !is_given)
+  if (!is_given && working)
+    return working->passphrase.clone();
+  if (!is_given && top.is_key_loaded)
+    return crypto::secret_bytes();
+  if (!is_given && o.is_moved)
+    return working.failure();
+  CUSTOS_TRY(auto key, root::read_passphrase(o.password_file, o.key_file, top.name));
+  CUSTOS_CHECK(zfs::test_key(top.name, key));
+  return key;
+}
+
+/// Fails with root::needs_replace() unless the working key is the binding that the options ask for.
+result<void> check_key_can_stay(const host::agent_address& agent, const known_dataset& known,
+                                const working_key& working, const root::bind_options& o) {
+  const auto refuse = [&known](const std::string& why) {
+    return root::needs_replace(known.name + " needs a new key, because " + why +
+                               ". In ZFS, its current key is also its recovery key");
+  };
+  if (working.stored.provider != known.provider)
+    return refuse("it is bound to the provider " + working.stored.provider);
+  if (!is_key_of(known, working.stored))
+    return refuse("it is a copy of another dataset");
+  if (!known.fingerprints.empty() &&
+      !std::ranges::contains(known.fingerprints, fingerprint_of_key(working.passphrase)))
+    return refuse("its key is not the one that this host has bound");
+  if (o.is_moved) {
+    CUSTOS_TRY(const bool is_foreign,
+               root::is_key_of_another_host(agent, working.stored.item.ciphertext));
+    if (is_foreign)
+      return refuse("its key belongs to another host");
+  }
+  crypto::key recipient;
+  if (!known.recipient.empty()) {
+    CUSTOS_TRY(recipient, crypto::public_key_from_pem(as_bytes(known.recipient)));
+  }
+  return root::check_recovery_form(o, working.stored.sealed, recipient);
+}
+
+/// Keeps the working key, and brings the host's list up to date with it.
+result<int> keep_dataset_key(const host::agent_address& agent, const root::folders& in,
+                             const zfs::dataset& top, known_dataset known, const dataset_keys& keys,
+                             const working_key& working, const root::host_identity& identity) {
+  CUSTOS_TRY(const auto all, load_datasets(in));
+  known.fingerprints = {fingerprint_of_key(working.passphrase)};
+  if (const auto* const listed = all.find(top.name);
+      listed == nullptr || *listed != known || all.host != identity.host)
+    CUSTOS_CHECK(remember(in, known, identity.host));
+  CUSTOS_CHECK(keep_only(agent, in, known, keys, working));
+  if (!top.asks_for_key)
+    CUSTOS_CHECK(zfs::set_property(top.name, "keylocation", "prompt"));
+  root::say(top.name + " is already bound to the provider " + known.provider +
+            ", and keeps its key, which is also its recovery key. For a new one, add --replace");
+  if (working.stored.rekey < protocol::rekey_number_of(identity.services))
+    root::say("warning: that key is from before the rekey");
+  root::report_volume_keys(agent, in);
+  return runtime::exit_ok;
+}
+
+/// Warns if a passphrase is wrong. A script may name the one that its first run has replaced.
+result<void> try_unneeded_passphrase(const root::bind_options& o) {
+  if (o.password_file.empty() && o.key_file.empty())
     return {};
-  if (!is_given && (working || o.is_moved))
-    return working ? zfs::load_key(top.name, working->passphrase) : working.failure();
-  CUSTOS_TRY(const auto key, root::read_passphrase(o.password_file, o.key_file, top.name));
-  return top.is_key_loaded ? zfs::test_key(top.name, key) : zfs::load_key(top.name, key);
+  CUSTOS_TRY(const auto key, root::read_passphrase(o.password_file, o.key_file, o.device));
+  if (!zfs::test_key(o.device, key))
+    root::say("warning: " + o.device + " does not take this passphrase, but none is needed");
+  return {};
 }
 
 result<crypto::secret_bytes> read_new_passphrase(const root::unbind_options& o) {
   if (!o.key_file.empty())
-    return field_error(errc::invalid_argument, "--key-file",
-                       "a dataset needs a new passphrase. Give it with --password-file");
-  root::say("ZFS has only one key, so " + o.device +
-            " needs a new passphrase in place of the key from Custos and the recovery key");
+    return runtime::usage_error("--key-file",
+                                "a dataset needs a new passphrase. Give it with --password-file");
+  CUSTOS_CHECK(runtime::require_consent(
+      o.yes, "ZFS has only one key, so a new passphrase will replace the key from Custos and the "
+             "recovery key of " +
+                 o.device));
   CUSTOS_TRY(auto passphrase, runtime::read_password(o.password_file, o.device, true));
   const auto text = as_text(passphrase.reveal_secret());
   if (text.size() < zfs_passphrase_bytes_min || text.size() > zfs_passphrase_bytes_max ||
@@ -107,7 +176,11 @@ result<void> switch_to_passphrase(const host::agent_address& agent, const zfs::d
 }
 
 result<int> forget_missing(const host::agent_address& agent, const root::folders& in,
-                           const std::string& name, const std::string& why) {
+                           const root::unbind_options& o, const std::string& why) {
+  const auto& name = o.device;
+  CUSTOS_CHECK(runtime::require_consent(
+      o.yes, "this host will no longer open the dataset that was bound as " + name +
+                 ", even if it comes back"));
   CUSTOS_CHECK(forget(in, name));
   root::say(why);
   root::say(name + " is no longer bound, and no dataset was changed. If the bound one comes back, "
@@ -135,25 +208,49 @@ result<int> bind(const host::agent_address& agent, const root::folders& in,
   CUSTOS_TRY(const auto all, load_datasets(in));
   CUSTOS_TRY(auto known, entry_to_bind(all, top, o));
   CUSTOS_TRY(auto keys, stored_keys(top.name));
-  CUSTOS_CHECK(root::ask_identity(agent));
+  CUSTOS_TRY(const auto identity, root::ask_identity(agent));
   const auto working = find_working_key(agent, top.name, keys, nullptr);
-  CUSTOS_CHECK(load_current_key(top, working, o));
   if (working && o.is_moved && !o.has_provider)
     known.provider = working->stored.provider;
+  const auto* const namesake = all.find(top.name);
+  const auto displaces =
+      namesake != nullptr && namesake->guid != top.guid
+          ? "the dataset that was bound as " + top.name + " before will no longer be opened at boot"
+          : "";
+  if (working && !o.replaces) {
+    CUSTOS_CHECK(check_key_can_stay(agent, known, *working, o));
+    CUSTOS_CHECK(try_unneeded_passphrase(o));
+    if (!displaces.empty())
+      CUSTOS_CHECK(runtime::require_consent(o.yes, displaces));
+    return keep_dataset_key(agent, in, top, std::move(known), keys, *working, identity);
+  }
+  if (!working && !keys.empty())
+    CUSTOS_CHECK(root::check_key_was_judged(agent, top.name, working.failure()));
+  CUSTOS_TRY(const auto current, find_current_key(top, working, o));
+  const bool ends_recovery_key = current.empty() ? !keys.empty() || !known.fingerprints.empty()
+                                                 : looks_like_recovery_key(current);
+  if (ends_recovery_key && !o.replaces)
+    return root::needs_replace(top.name + " has no working key from Custos, and its only key may "
+                                          "be a recovery key");
+  const std::string former = ends_recovery_key ? "recovery key" : "passphrase or key file";
+  CUSTOS_CHECK(runtime::require_consent(
+      o.yes, "ZFS has only one key, so the current " + former + " will no longer open " + top.name +
+                 (displaces.empty() ? "" : ", and " + displaces)));
+  if (!top.is_key_loaded)
+    CUSTOS_CHECK(zfs::load_key(top.name, current));
   if (working && keys.size() > 1) {
     CUSTOS_CHECK(keep_only(agent, in, known, keys, *working));
     keys = {working->stored};
   }
   if (known.recipient.empty() && !keys.empty() && !keys.front().sealed.empty())
     root::say("warning: the recovery key was sealed to a recipient, but the new one is only "
-              "printed. Save it, or bind again with --recovery-recipient");
+              "printed");
   CUSTOS_CHECK(replace_key(agent, in, known, keys));
-  if (const auto* const former = all.find(top.name); former != nullptr && former->guid != top.guid)
+  if (!displaces.empty())
     root::say("warning: the dataset that had this name before is no longer opened at boot. Bind it "
               "under its new name, or remove its key with `custos key forget`");
   root::say(top.name + " is bound to the provider " + known.provider +
-            ", and its key was tested. ZFS has only one key, so the former " +
-            (working ? "recovery key" : "passphrase or key file") + " no longer opens it");
+            ", and its key was tested. The former " + former + " no longer opens it");
   root::report_volume_keys(agent, in);
   return runtime::exit_ok;
 }
@@ -165,16 +262,18 @@ result<int> unbind(const host::agent_address& agent, const root::folders& in,
   const auto tree = zfs::list_tree(o.device);
   if (const auto* const listed = all.find(o.device); listed != nullptr) {
     if (!tree && tree.failure().code == errc::not_found)
-      return forget_missing(agent, in, o.device, tree.failure().message);
+      return forget_missing(agent, in, o, tree.failure().message);
     if (tree && !check_identity(tree->front(), *listed))
-      return forget_missing(agent, in, o.device, o.device + " is not the dataset that was bound");
+      return forget_missing(agent, in, o, o.device + " is not the dataset that was bound");
   }
   CUSTOS_CHECK(tree);
   const auto& top = tree->front();
   CUSTOS_TRY(const auto keys, stored_keys(top.name));
   const auto* const entry = entry_with_guid(all, top.guid);
-  if (entry == nullptr && keys.empty())
-    return make_error(errc::not_found, top.name + " is not bound: `custos-host bind` does that");
+  if (entry == nullptr && keys.empty()) {
+    root::say(top.name + " is not bound, and keeps its key");
+    return runtime::exit_ok;
+  }
   CUSTOS_CHECK(check_encryption_root(top));
   const auto known = entry != nullptr ? *entry : known_dataset{top.name, top.guid};
   CUSTOS_TRY(const auto passphrase, read_new_passphrase(o));

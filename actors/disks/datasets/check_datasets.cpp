@@ -77,7 +77,7 @@ boot_finding check_dataset(const host::agent_address& agent, const known_dataset
     return *std::move(problem);
   if (!known.recipient.empty() && working->stored.sealed.empty())
     return {"recovery-key", check_result::unsafe, name + " no longer has its sealed recovery key",
-            "Run `custos-host bind " + text::shell_operand(known.name) + "`"};
+            "Run `custos-host bind --replace " + text::shell_operand(known.name) + "`"};
   return {"datasets", check_result::ok, name + " opens"};
 }
 

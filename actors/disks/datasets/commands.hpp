@@ -12,6 +12,7 @@ bool is_dataset(const root::folders& in, const std::string& operand);
 
 /// Replaces the dataset's wrapping key with one from a provider, and prints or seals it as the
 /// recovery key. If it fails or is interrupted, the former key or the new one opens the dataset.
+/// A key that may be a recovery key is replaced only with `o.replaces`.
 result<int> bind(const host::agent_address& agent, const root::folders& in,
                  const root::bind_options& o);
 

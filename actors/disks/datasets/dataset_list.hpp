@@ -13,6 +13,8 @@ struct known_dataset {
   std::string recipient = {}; ///< The PEM key that recovery keys are sealed to; empty: none.
   /// The fingerprints of the keys that may open it. There are several only during a change.
   std::vector<std::string> fingerprints = {};
+
+  friend bool operator==(const known_dataset&, const known_dataset&) = default;
 };
 
 struct dataset_list {

@@ -23,7 +23,7 @@ void note_shown_key(const std::string& name, dataset_keys& keys, dataset_key& sh
   host::add_event(shown.item.events, recovery_key_shown, std::time(nullptr));
   if (const auto noted = store_keys(name, keys); !noted)
     root::say("warning: this is not audited, and the key stays valid until you bind the dataset "
-              "again: " +
+              "with --replace: " +
               noted.failure().message);
   else
     root::say("the host reports this to the audit log, and replaces the recovery key within an "
@@ -42,7 +42,7 @@ result<int> restore(const host::agent_address& agent, const root::folders& in,
     return make_error(errc::not_found,
                       o.device + " is not bound on this host: `custos-host bind` does that");
   CUSTOS_TRY(const auto keys, stored_keys(o.device));
-  if (!keys.empty())
+  if (!keys.empty() && !find_working_key(agent, o.device, keys, known))
     return make_error(errc::already_exists,
                       o.device + " has its property, which is not overwritten");
   auto working =
@@ -53,11 +53,15 @@ result<int> restore(const host::agent_address& agent, const root::folders& in,
                            ": look for that name in `custos key list --kind disk`");
   if (!working)
     return working.failure();
+  if (!keys.empty()) {
+    root::say("the property of " + o.device + " has this key already");
+    return runtime::exit_ok;
+  }
   CUSTOS_CHECK(store_keys(o.device, {working->stored}));
   root::say("the property of " + o.device + " is restored, and its key was tested");
   if (!known->recipient.empty())
     root::say("warning: the sealed recovery key was lost with the property. To get a new one, run "
-              "`custos-host bind " +
+              "`custos-host bind --replace " +
               text::shell_operand(o.device) + "`");
   return runtime::exit_ok;
 }

@@ -48,7 +48,8 @@ result<void> refresh_dataset(const host::agent_address& agent, const root::folde
                                                            : ": its key from before the rekey");
   // Without a recipient, nobody would have the new recovery key.
   if (known.recipient.empty() || working.stored.sealed.empty() || !tree.front().is_key_loaded) {
-    root::say("warning: " + which + " still opens it. To replace it, run `custos-host bind " +
+    root::say("warning: " + which +
+              " still opens it. To replace it, run `custos-host bind --replace " +
               text::shell_operand(known.name) + "`");
     return {};
   }

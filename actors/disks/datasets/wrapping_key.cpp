@@ -81,6 +81,16 @@ result<void> store_keys(const std::string& name, const dataset_keys& keys) {
   return zfs::set_property(name, protocol::dataset_property, value);
 }
 
+bool looks_like_recovery_key(const crypto::secret_bytes& passphrase) {
+  constexpr std::ptrdiff_t dashes = 6;
+  const auto text = as_text(passphrase.reveal_secret());
+  return text.size() == passphrase_bytes && std::ranges::count(text, '-') == dashes;
+}
+
+bool is_key_of(const known_dataset& known, const dataset_key& key) {
+  return key.item.context == dataset_context(known);
+}
+
 std::string fingerprint_of_key(const crypto::secret_bytes& passphrase) {
   return crypto::hex(root::fingerprint_of(passphrase));
 }
@@ -125,8 +135,8 @@ result<working_key> find_working_key(const host::agent_address& agent, const std
     return *of_agent;
   }
   return make_error(errc::forbidden, name + " does not open with the key from Custos: " + wrong +
-                                         ". Run `custos-host bind " + text::shell_operand(name) +
-                                         "`");
+                                         ". Run `custos-host bind --replace " +
+                                         text::shell_operand(name) + "`");
 }
 
 void give_up_keys(const host::agent_address& agent, const root::folders& in,

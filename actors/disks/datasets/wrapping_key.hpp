@@ -16,6 +16,12 @@ result<dataset_keys> stored_keys(const std::string& name);
 /// Replaces the property in one step. Without keys it is removed.
 result<void> store_keys(const std::string& name, const dataset_keys& keys);
 
+/// Returns whether the passphrase has the form of those that Custos makes.
+bool looks_like_recovery_key(const crypto::secret_bytes& passphrase);
+
+/// Returns whether the key's context names this dataset, and not one that it was copied from.
+bool is_key_of(const known_dataset& known, const dataset_key& key);
+
 /// Returns the form in which the host's list has a key.
 std::string fingerprint_of_key(const crypto::secret_bytes& passphrase);
 

@@ -6,7 +6,6 @@
 #include "adapters/files/files.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
-#include "messages/checks.hpp"
 #include "messages/protocol/gateway/key_wire.hpp"
 #include "messages/protocol/host/services.hpp"
 
@@ -24,6 +23,7 @@ namespace {
 
 constexpr std::size_t settings_bytes_max = 2U << 20U;
 constexpr std::size_t name_bytes_max = 128;
+constexpr std::size_t node_reason_bytes_max = 4096;
 
 std::string settings_file(const folders& in) {
   return in.settings + (in.is_root() ? "/initramfs.json" : "/volumes.json");
@@ -243,19 +243,17 @@ void take_identity(host::root_token& token, const host_identity& identity) {
   token.ak_certificate = identity.ak_certificate;
 }
 
-result<crypto::secret_bytes> ask_key_if_allowed(const host::agent_address& agent,
-                                                const host::root_token& token) {
-  if (token.kind == host::volume_kind::root)
-    // If this fails, as with an earlier release, the request itself gives the answer.
-    if (const auto own = host::ask_own_keys(agent, {"", crypto::base64url(token.key.context)}))
-      for (const auto& key : own->keys)
-        if (key.provider == token.provider && key.needs_initramfs && key.opens) {
-          auto why = make_error(errc::forbidden, "the provider " + token.provider +
-                                                     " gives keys only to the initramfs");
-          why.check = checks::gate_phase;
-          return why;
-        }
-  return ask_key(agent, token);
+result<void> test_root_key(const host::agent_address& agent, const host::root_token& token) {
+  auto item = token.key;
+  item.events.clear(); // refresh-root reports them, once.
+  auto question = gateway::json_of(item);
+  question["op"] = "rewrap-key";
+  question["provider"] = token.provider;
+  CUSTOS_TRY(auto answer, host::ask_agent(agent, question));
+  CUSTOS_TRY(const auto not_opened, answer.optional_string("not_opened", node_reason_bytes_max));
+  if (not_opened)
+    return make_error(errc::crypto_failure, *not_opened);
+  return {};
 }
 
 result<crypto::secret_bytes> ask_key(const host::agent_address& agent,
@@ -278,6 +276,14 @@ result<crypto::secret_bytes> ask_key(const host::agent_address& agent,
 bool is_host_refused(const host::agent_address& agent) {
   const auto standing = ask_standing(agent);
   return standing && host::is_refusal(*standing);
+}
+
+bool has_bound_twin(const folders& in, const luks::volume& volume) {
+  const auto link = in.volumes + "/" + volume.uuid();
+  if (std::error_code absent; fs::canonical(link, absent) == fs::canonical(volume.device(), absent))
+    return false;
+  const auto twin = luks::volume::open(link);
+  return twin && twin->token(host::token_type_of(in.kind));
 }
 
 std::vector<std::string> absent_volumes(const folders& in, const boot_settings& settings,

@@ -19,6 +19,8 @@ struct known_volume {
   /// only a standard layout is accepted.
   std::string layout;
   std::string provider = {}; ///< This is empty if an earlier release has bound the volume.
+
+  friend bool operator==(const known_volume&, const known_volume&) = default;
 };
 bytes fingerprint_of(const crypto::secret_bytes& volume_key);
 
@@ -77,15 +79,17 @@ struct host_identity {
 result<host_identity> ask_identity(const host::agent_address& agent);
 void take_identity(host::root_token& token, const host_identity& identity);
 /// The volume's key, through the running agent. With `keep`, the agent may keep the key in the TPM,
-/// or take it from there.
+/// or take it from there. Only the initramfs gets a root volume's key; see test_root_key().
 result<crypto::secret_bytes> ask_key(const host::agent_address& agent,
                                      const host::root_token& token, bool keep = false);
-/// Does the same in the running system, but fails with checks::gate_phase without a request if the
-/// provider keeps the key for the initramfs. A refusal would be audited like an attack.
-result<crypto::secret_bytes> ask_key_if_allowed(const host::agent_address& agent,
-                                                const host::root_token& token);
+/// Has a node open a root volume's ciphertext without releasing the key. Fails if it cannot.
+result<void> test_root_key(const host::agent_address& agent, const host::root_token& token);
 /// Returns true if the agent reports that a node has refused this host.
 bool is_host_refused(const host::agent_address& agent);
+
+/// Returns true if the volume's UUID leads to another device that is bound too, because one is a
+/// snapshot or a copy of the other. Both share one entry in the settings.
+bool has_bound_twin(const folders& in, const luks::volume& volume);
 
 /// Returns one line for each bound volume other than `except` that is absent, with the command that
 /// unbinds it.

@@ -5,6 +5,8 @@
 #include "actors/host/client/agent_client.hpp"
 #include "actors/host/keys/volume_kind.hpp"
 
+#include <functional>
+#include <optional>
 #include <string>
 
 namespace custos::root {
@@ -35,15 +37,18 @@ struct bind_options {
       recovery_recipient; ///< file with a public key; "none": print the key; empty: as before
   unsigned boot_wait_s = 300;
   std::optional<unsigned> kept_key_wait_s = {};
-  bool has_provider = false, has_boot_wait = false; ///< The option was given.
+  /// These options were given.
+  bool has_provider = false, has_boot_wait = false, has_crypttab = false;
   bool from_clevis = false; ///< Clevis supplies the passphrase, and then loses its key slots.
   bool is_moved = false;    ///< The key of another host, which was handed over, is the passphrase.
+  bool replaces = false;    ///< The volume gets a new key and a new recovery key.
+  bool yes = false;
 };
-/// Fills in the provider and the wait of an earlier binding, unless they were given.
-result<bind_options> with_earlier_choices(const folders& in, bind_options o);
-/// Binds the volume. If `known_passphrase` is not empty, no passphrase is read.
+using passphrase_source = std::function<result<crypto::secret_bytes>()>;
+/// Makes what the volume lacks of the binding that the options describe, which may be nothing. It
+/// ends a recovery key only with `replaces`. A passphrase comes from `source`, if that is set.
 result<int> bind(const host::agent_address& agent, const folders& in, const bind_options& given,
-                 crypto::secret_bytes known_passphrase = {});
+                 const passphrase_source& source = {});
 
 /// Binds a root volume with the passphrase from Clevis. Removes the slots of Clevis only if Custos
 /// has opened the volume in this boot.
@@ -54,6 +59,7 @@ struct unbind_options {
   std::string device;        ///< a path, a UUID, or UUID= and a UUID
   std::string password_file; ///< as in bind_options
   std::string key_file;      ///< as in bind_options
+  bool yes = false;
 };
 /// Removes the volume from the settings and, if it can be read, the binding from its header.
 result<int> unbind(const host::agent_address& agent, const folders& in, const unbind_options& o);
@@ -64,7 +70,7 @@ struct restore_options {
   int key_slot = -1;      ///< If it is negative, the slot is searched for.
 };
 /// Writes the token of a volume that has lost it. It changes no key slot, and fails if the volume
-/// has a token.
+/// has a token with another key.
 result<int> restore_token(const host::agent_address& agent, const folders& in,
                           const restore_options& o);
 

@@ -2,6 +2,7 @@
 
 #include "actors/disks/root/own_slots.hpp"
 #include "actors/disks/volumes/child_output.hpp"
+#include "adapters/process/consent.hpp"
 #include "adapters/process/exit_codes.hpp"
 #include "adapters/text/shell_word.hpp"
 
@@ -43,18 +44,19 @@ result<clevis_keys> ask_clevis(const luks::volume& volume) {
 
 result<clevis_keys> bind_with_clevis(const host::agent_address& agent, const root::folders& in,
                                      const root::bind_options& o, const luks::volume& volume,
-                                     bool is_bound) {
+                                     bool removes) {
   CUSTOS_TRY(auto keys, ask_clevis(volume));
-  if (is_bound)
-    root::say(o.device + " is already bound, and keeps its key and its recovery key");
-  else if (keys.empty())
+  if (removes && !keys.empty())
+    CUSTOS_CHECK(runtime::require_consent(
+        o.yes, "Clevis will lose its key slots, and will no longer open " + o.device));
+  CUSTOS_CHECK(root::bind(agent, in, o, [&]() -> result<crypto::secret_bytes> {
+    if (!keys.empty())
+      return keys.begin()->second.clone();
     return make_error(errc::not_found,
                       o.device +
                           ": Clevis cannot unlock any key slot. Check `clevis luks list` and the "
                           "Tang servers, or omit --from-clevis and give a passphrase");
-  else
-    CUSTOS_CHECK(
-        root::bind(agent, in, o, crypto::secret_bytes(keys.begin()->second.reveal_secret())));
+  }));
   return keys;
 }
 

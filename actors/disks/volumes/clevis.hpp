@@ -15,11 +15,12 @@ inline constexpr const char* clevis_token_type = "clevis";
 /// Maps the number of a key slot to its passphrase.
 using clevis_keys = std::map<int, crypto::secret_bytes>;
 
-/// Binds the volume with a passphrase from Clevis, unless `is_bound`. Returns all passphrases that
-/// `clevis luks pass` recovers and that open their slots.
+/// Calls root::bind() with a passphrase from Clevis. Returns all passphrases that `clevis luks
+/// pass` recovers and that open their slots. If the caller `removes` those, it first requires
+/// consent.
 result<clevis_keys> bind_with_clevis(const host::agent_address& agent, const root::folders& in,
                                      const root::bind_options& o, const luks::volume& volume,
-                                     bool is_bound);
+                                     bool removes);
 
 /// Removes the slots that `keys` open, and their tokens. The caller must have tested another way
 /// into the volume. Returns exit_failure if a token of Clevis still lists a slot afterwards.

@@ -33,15 +33,6 @@ result<void> check_not_needed_by_agent(const luks::volume& volume) {
   return {};
 }
 
-/// Returns true if the volume has a working binding to this provider, and a tested recovery key.
-bool has_working_binding(const luks::volume& volume, const std::string& provider) {
-  const auto token =
-      host::read_token_to_open(volume.token(data_token_type).value_or(""), volume.uuid());
-  return token && token->provider == provider &&
-         root::recovery_state_of(volume, *token) == root::recovery_state::tested &&
-         volume.test_plugin(data_token_type).ok();
-}
-
 result<int> test_binding(const luks::volume& volume) {
   auto tested = volume.test_plugin(data_token_type);
   if (tested)
@@ -53,24 +44,24 @@ result<int> test_binding(const luks::volume& volume) {
 
 result<int> bind_with_passphrase(const host::agent_address& agent, root::bind_options o) {
   crypto::secret_bytes handed_over;
+  root::passphrase_source source;
   if (o.is_moved) {
     CUSTOS_TRY(const auto v, root::open_bound(o.device, host::volume_kind::data));
     CUSTOS_CHECK(
         host::read_token_to_open(v.volume.token(data_token_type).value_or(""), v.volume.uuid()));
     CUSTOS_TRY(handed_over, root::ask_key(agent, v.token));
+    source = [&handed_over] { return handed_over.clone(); };
     if (!std::exchange(o.has_provider, true))
       o.provider = v.token.provider;
   }
-  CUSTOS_CHECK(root::bind(agent, data_folders(), o, std::move(handed_over)));
+  CUSTOS_CHECK(root::bind(agent, data_folders(), o, source));
   CUSTOS_TRY(const auto volume, luks::volume::open(o.device));
   return test_binding(volume);
 }
 
 result<int> take_over_from_clevis(const host::agent_address& agent, const luks::volume& before,
                                   const root::bind_options& o) {
-  CUSTOS_TRY(const auto chosen, root::with_earlier_choices(data_folders(), o));
-  CUSTOS_TRY(const auto keys, bind_with_clevis(agent, data_folders(), o, before,
-                                               has_working_binding(before, chosen.provider)));
+  CUSTOS_TRY(const auto keys, bind_with_clevis(agent, data_folders(), o, before, true));
   CUSTOS_TRY(const auto lock, root::lock_settings(data_folders()));
   CUSTOS_TRY(auto volume, luks::volume::open(o.device));
   CUSTOS_CHECK(test_binding(volume));
@@ -119,7 +110,6 @@ root::folders data_folders() {
 result<int> bind(const host::agent_address& agent, const root::bind_options& o) {
   CUSTOS_TRY(const auto volume, luks::volume::open(o.device));
   CUSTOS_CHECK(root::check_kind(volume, host::volume_kind::data));
-  CUSTOS_CHECK(volume.layout());
   CUSTOS_CHECK(check_not_needed_by_agent(volume));
   const auto has_entry = root::check_data_entry(o.crypttab, volume);
   // Without Clevis, such an entry would stop a boot that works today.

@@ -28,6 +28,7 @@ struct get_key_options {
   bool create = false;        ///< where the ciphertext file is not there
   std::string ciphertext_out; ///< for a new key, without `from.ciphertext`
   unsigned key_bytes = 32;
+  bool has_key_bytes = false; ///< The option was given, so an existing key must have this length.
   std::string name;    ///< If it is set, the key is in /etc/custos/keys and is created if needed.
   bool is_new = false; ///< A named key is created even if the register has one for that name.
   bool was_looked_up = false; ///< The caller has searched the register for a missing key.
@@ -82,5 +83,9 @@ bool is_attested(json::object& answer);
 
 /// The key of a ciphertext file, from the agent.
 result<crypto::secret_bytes> open_key(const host::agent_address& agent, const key_source& from);
+
+/// Fails with errc::already_exists unless the existing ciphertext has the kind of owner and the
+/// mode that `of` asks for.
+result<void> check_existing_ciphertext(const key_source& of);
 
 } // namespace custos::runtime

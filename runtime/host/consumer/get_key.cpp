@@ -4,7 +4,9 @@
 #include "adapters/files/files.hpp"
 #include "adapters/process/exit_codes.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/key_owner.hpp"
 #include "messages/keys.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/consumer/labelled_question.hpp"
 
@@ -65,6 +67,27 @@ result<crypto::secret_bytes> open_key(const host::agent_address& agent, const ke
   return host::key_of(answer);
 }
 
+result<void> check_existing_ciphertext(const key_source& of) {
+  namespace fs = std::filesystem;
+  if (std::error_code failed; of.is_private && (fs::status(of.ciphertext, failed).permissions() &
+                                                fs::perms::others_read) != fs::perms::none)
+    return field_error(errc::already_exists, "--private",
+                       of.ciphertext + " exists, and all users can read it. Run `chmod 600` on it, "
+                                       "or leave the option out");
+  if (of.owner.empty())
+    return {};
+  const auto wanted = parse_owner_choice(of.owner);
+  if (!wanted)
+    return field_error(errc::invalid_argument, "--owner", "expected " + std::string(owner_choices));
+  CUSTOS_TRY(const auto file, host::read_ciphertext_file(of.ciphertext));
+  CUSTOS_TRY(const auto parsed, keyprovider::parse_ciphertext(file.ciphertext));
+  if (keyprovider::owner_of(parsed.identity).value_or(key_owner()).kind != wanted->kind)
+    return field_error(errc::already_exists, "--owner",
+                       of.ciphertext + " exists, and its key has another owner, which `custos key "
+                                       "list` shows. To open it, leave the option out");
+  return {};
+}
+
 result<int> get_key(const host::agent_address& agent, const get_key_options& o) {
   CUSTOS_CHECK(check_output(o.to));
   if (!o.name.empty())
@@ -76,7 +99,9 @@ result<int> get_key(const host::agent_address& agent, const get_key_options& o) 
   std::error_code failed;
   const bool missing = open && !std::filesystem::exists(o.from.ciphertext, failed);
   crypto::secret_bytes key;
-  if (!open || (missing && o.create)) {
+  const bool creates = !open || (missing && o.create);
+  if (creates) {
+    CUSTOS_CHECK(agree_to_overwrite(o.to, key));
     CUSTOS_TRY(key, create_key(agent, o, open ? o.from.ciphertext : o.ciphertext_out, open));
   }
   if (key.empty()) {
@@ -86,6 +111,14 @@ result<int> get_key(const host::agent_address& agent, const get_key_options& o) 
           ". If the file was lost, do not create a new key: an administrator can find it with "
           "`custos key list` and restore it with `custos key recover`";
     CUSTOS_TRY(key, std::move(opened));
+    CUSTOS_CHECK(check_existing_ciphertext(o.from));
+    if (o.has_key_bytes && key.size() != o.key_bytes)
+      return field_error(errc::already_exists, "--bytes",
+                         o.from.ciphertext + " exists, and its key has " +
+                             std::to_string(key.size()) +
+                             " bytes. To open it, leave the option out");
+    if (!creates)
+      CUSTOS_CHECK(agree_to_overwrite(o.to, key));
   }
   CUSTOS_CHECK(write_key(o.to, key));
   return exit_ok;

@@ -1,9 +1,12 @@
 #include "runtime/host/consumer/key_output.hpp"
 
 #include "actors/host/keys/credentials.hpp"
+#include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
+#include "adapters/files/descriptor.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
+#include "adapters/process/consent.hpp"
 
 #include <filesystem>
 #include <sys/stat.h>
@@ -51,6 +54,12 @@ bool is_terminal(const fs::path& stream) {
          ::isatty(files::open_file(stream, O_WRONLY | O_NOCTTY | O_NONBLOCK).get()) == 1;
 }
 
+crypto::secret_bytes in_output_format(const key_output& o, const crypto::secret_bytes& key) {
+  return o.format == "hex"      ? crypto::hex_of(key)
+         : o.format == "base64" ? crypto::base64_of(key)
+                                : key.clone();
+}
+
 } // namespace
 
 result<void> check_output(const key_output& o) {
@@ -85,10 +94,25 @@ result<void> check_output(const key_output& o) {
   return {};
 }
 
+result<void> agree_to_overwrite(const key_output& o, const crypto::secret_bytes& key) {
+  if (o.out == "-")
+    return {};
+  CUSTOS_TRY(const auto target, files::find_output(o.out));
+  std::error_code absent;
+  if (target.is_stream || !fs::is_regular_file(target.path, absent) ||
+      fs::file_size(target.path, absent) == 0 || is_memory(target.path))
+    return {};
+  const auto wanted = in_output_format(o, key);
+  crypto::secret_bytes stored(wanted.size() + 1);
+  const auto file = files::open_file(target.path);
+  if (file && files::read_into(file.get(), stored.writable_secret()) == wanted.size() &&
+      crypto::equal(stored.reveal_secret().first(wanted.size()), wanted.reveal_secret()))
+    return {};
+  return require_consent(o.yes, o.out + " may hold another key, and will be overwritten");
+}
+
 result<void> write_key(const key_output& o, const crypto::secret_bytes& key) {
-  const auto shown = o.format == "hex"      ? crypto::hex_of(key)
-                     : o.format == "base64" ? crypto::base64_of(key)
-                                            : key.clone();
+  const auto shown = in_output_format(o, key);
   if (o.out == "-")
     return files::write_all(STDOUT_FILENO, shown.reveal_secret())
                ? result<void>()

@@ -108,6 +108,10 @@ result<int> get_named_key(const host::agent_address& agent, get_key_options o) {
   if (o.is_new && !is_missing())
     return field_error(errc::already_exists, "--new",
                        file + " exists and is not overwritten. Move it away first");
+  if (o.is_new) {
+    CUSTOS_CHECK(agree_to_overwrite(o.to, {}));
+    o.to.yes = true;
+  }
   if (o.is_new && !was_replaced())
     CUSTOS_CHECK(files::create_file(replaced, {}, 0644));
   if (!o.is_new && is_missing()) {

@@ -60,14 +60,26 @@ result<crypto::secret_bytes> read_key(const put_key_options& o) {
   return key;
 }
 
+/// Succeeds if the existing ciphertext is what this command would have made.
+result<int> compare_with_existing(const host::agent_address& agent, const put_key_options& o,
+                                  const crypto::secret_bytes& key) {
+  const auto stored = open_key(agent, o.to);
+  if (!stored && exit_code_of(stored.failure()) == exit_unavailable)
+    return stored.failure();
+  if (!stored || !crypto::equal(stored->reveal_secret(), key.reveal_secret()))
+    return field_error(errc::already_exists, o.to.ciphertext,
+                       "the file exists and is not overwritten");
+  CUSTOS_CHECK(check_existing_ciphertext(o.to));
+  return exit_ok;
+}
+
 } // namespace
 
 result<int> put_key(const host::agent_address& agent, const put_key_options& o) {
-  std::error_code failed;
-  if (std::filesystem::exists(std::filesystem::symlink_status(o.to.ciphertext, failed)))
-    return field_error(errc::already_exists, o.to.ciphertext,
-                       "the file exists and is not overwritten");
   CUSTOS_TRY(const auto key, read_key(o));
+  if (std::error_code failed;
+      std::filesystem::exists(std::filesystem::symlink_status(o.to.ciphertext, failed)))
+    return compare_with_existing(agent, o, key);
   const auto context = o.to.context.value_or("");
   bj::object others{{"op", "encrypt"}, {"provider", o.to.provider}};
   if (!context.empty())

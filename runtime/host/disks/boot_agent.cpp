@@ -11,6 +11,7 @@
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/attestation/phase_words.hpp"
 #include "messages/protocol/era/era_client.hpp"
 #include "runtime/server/server_threads.hpp"
 #include "runtime/usage/refusal_text.hpp"
@@ -192,6 +193,8 @@ result<std::unique_ptr<boot_agent>> start_agent(runtime::host_options options,
                                                 const boot_settings& settings,
                                                 const std::vector<bound_volume>& volumes) {
   // They are secrets, and so not in the initramfs. An attestation key in the TPM needs neither.
+  // Only this PCR proves the phase, without which the nodes release no root disk's key.
+  options.pcrs.push_back(attestation::phase_pcr);
   options.tpm_owner_password_file.clear();
   options.tpm_endorsement_password_file.clear();
   const auto enrolled = std::ranges::find_if(

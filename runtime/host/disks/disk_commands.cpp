@@ -7,6 +7,7 @@
 #include "actors/disks/volumes/data_volume.hpp"
 #include "adapters/zfs/datasets.hpp"
 #include "runtime/host/consumer/agent_answers.hpp"
+#include "runtime/host/consumer/yes_flag.hpp"
 #include "runtime/host/disks/boot_agent.hpp"
 #include "runtime/host/disks/check_commands.hpp"
 #include "runtime/host/disks/guest_commands.hpp"
@@ -78,6 +79,7 @@ void add_bind_options(CLI::App* to, bind_options& o) {
       ->capture_default_str();
   add_passphrase_options(to, o.password_file, o.key_file, "ask");
   runtime::add_file(to, "--crypttab", o.crypttab, "File whose entry for the volume is checked")
+      ->each([&o](const std::string&) { o.has_crypttab = true; })
       ->capture_default_str();
   runtime::add_file(to, "--recovery-recipient", o.recovery_recipient,
                     "PEM file with a P-256 public key: the recovery key is sealed to it instead "
@@ -90,13 +92,18 @@ void add_bind_options(CLI::App* to, bind_options& o) {
                "Get the passphrase from Clevis, and remove its key slots once Custos has opened "
                "the volume")
       ->excludes("--password-file", "--key-file");
+  to->add_flag("--replace", o.replaces,
+               "Give a bound volume a new key and a new recovery key, and end the current ones");
+  runtime::add_yes_flag(to, o.yes);
 }
 
 void add_unbind_options(CLI::App* to, unbind_options& o) {
   runtime::add_file(to, "device", o.device,
                     "The LUKS2 volume, such as /dev/vda2; or UUID=..., even if its disk is gone")
       ->required();
-  add_passphrase_options(to, o.password_file, o.key_file, "ask, if no tested key would remain");
+  add_passphrase_options(to, o.password_file, o.key_file,
+                         "ask, if no tested passphrase would remain");
+  runtime::add_yes_flag(to, o.yes);
 }
 
 void add_restore_options(CLI::App* to, restore_options& o) {
@@ -124,7 +131,8 @@ void add_data_volume_commands(const command_adder& add, const host::agent_addres
 
   auto* c = add("bind",
                 "Open a LUKS2 data volume or a ZFS dataset while this host is attested. A volume "
-                "gets a key slot and a recovery key; a dataset's only key is replaced",
+                "gets a key slot and a recovery key; a dataset's only key is replaced. A working "
+                "binding stays as it is",
                 [a, &agent] { return bind_volume_or_dataset(agent, a->in, a->to_bind); });
   add_bind_options(c, a->to_bind);
   allow_dataset(c);
@@ -214,7 +222,7 @@ void add_commands(const command_adder& add, host::agent_address& agent,
 
   auto* c = with_keys("bind-root",
                       "Let the initramfs open a LUKS2 volume after attestation: adds a key slot "
-                      "and a recovery key, and tests both",
+                      "and a recovery key, and tests both. A working binding stays as it is",
                       [a, &agent, then_check] {
                         return then_check(a->to_bind.from_clevis
                                               ? take_over_root(agent, a->in, a->to_bind)
@@ -277,10 +285,11 @@ void add_commands(const command_adder& add, host::agent_address& agent,
       "For the initramfs: exit code 77 unless / and /usr are on volumes that it has verified", [a] {
         return a->device.empty() ? check_root(a->in, a->root_dir) : check_device(a->in, a->device);
       });
-  runtime::add_file(c, "--device", a->device, "Check this block device instead");
   add_settings_folder(c, a->in);
   add_run_folder(c, a->in);
   add_root_folder(c, a->root_dir);
+  runtime::add_file(c, "--device", a->device, "Check this block device instead")
+      ->excludes("--root-dir");
 
   c = add(
       "await-approval",

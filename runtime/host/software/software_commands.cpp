@@ -1,6 +1,7 @@
 #include "runtime/host/software/software_commands.hpp"
 
 #include "adapters/files/files.hpp"
+#include "adapters/process/consent.hpp"
 #include "adapters/process/exit_codes.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -21,6 +22,8 @@ namespace {
 /// initramfs and the timer take this file as the switch.
 constexpr const char* apt_hook_name = "05custos-software";
 constexpr const char* initramfs_policy = "/usr/libexec/custos-software/policy-1";
+/// This file in apt's state exists from a change of the switch until the initramfs is rebuilt.
+constexpr const char* rebuild_mark_name = "custos-rebuild";
 constexpr std::chrono::hours repeated_search_interval{1};
 
 bool is_there(const fs::path& file) {
@@ -35,12 +38,13 @@ result<void> write_apt_hook(const apt_folders& apt, const host::agent_address& a
                        text::shell_word(agent.socket) + " software upload --from-apt || true";
   if (failed || command.find_first_of("\"\n") != command.npos)
     return make_error(errc::invalid_argument, "apt cannot run this command: " + command);
-  return files::write_file(
-      apt.settings / apt_hook_name,
-      as_bytes("// `custos-host software on` has written this file, and `off` removes it.\n"
-               "DPkg::Pre-Install-Pkgs { \"" +
-               command + "\"; };\n"),
-      0644);
+  const auto hook = "// `custos-host software on` has written this file, and `off` removes it.\n"
+                    "DPkg::Pre-Install-Pkgs { \"" +
+                    command + "\"; };\n";
+  if (const auto current = files::read_octet_file(apt.settings / apt_hook_name, hook.size());
+      current && *current == hook)
+    return {};
+  return files::write_file(apt.settings / apt_hook_name, as_bytes(hook), 0644);
 }
 
 result<void> rebuild_initramfs() {
@@ -56,6 +60,21 @@ result<void> rebuild_initramfs() {
                           " has failed. Mend what it reports, and repeat the command");
   if (has_dracut) // update-initramfs has a hook for this.
     CUSTOS_CHECK(run_program({"/etc/kernel/postinst.d/zzz-custos-host"}));
+  return {};
+}
+
+result<void> mark_rebuild(const apt_folders& apt) {
+  return files::write_file(apt.state / rebuild_mark_name, {}, 0644);
+}
+
+/// Rebuilds only after a change, because a new initramfs is a new boot that may need an approval.
+result<void> rebuild_if_marked(const apt_folders& apt, const software_options& options) {
+  const auto mark = apt.state / rebuild_mark_name;
+  if (options.keeps_initramfs || !is_there(mark))
+    return {};
+  CUSTOS_CHECK(rebuild_initramfs());
+  if (std::error_code failed; !fs::remove(mark, failed) && failed)
+    return make_error(errc::storage_failure, mark.string() + ": " + failed.message());
   return {};
 }
 
@@ -169,10 +188,15 @@ result<int> start_measuring(const host::agent_address& agent, const software_opt
   CUSTOS_CHECK(check_can_measure(options));
   package_uploads uploads(agent);
   CUSTOS_CHECK(uploads.upload_installed(apt));
+  if (!is_there(apt.settings / apt_hook_name))
+    CUSTOS_CHECK(mark_rebuild(apt));
   CUSTOS_CHECK(write_apt_hook(apt, agent));
-  if (!options.keeps_initramfs)
-    CUSTOS_CHECK(rebuild_initramfs());
   report_left_out(uploads);
+  if (!is_there(apt.state / rebuild_mark_name)) {
+    std::cout << "Measuring is already on.\n";
+    return exit_ok;
+  }
+  CUSTOS_CHECK(rebuild_if_marked(apt, options));
   std::cout << "apt now uploads new packages to the site. Measuring begins with the first boot of "
             << (options.keeps_initramfs ? "a rebuilt" : "the new")
             << " initramfs, and turns off kexec and kdump.\n";
@@ -181,14 +205,22 @@ result<int> start_measuring(const host::agent_address& agent, const software_opt
 
 result<int> stop_measuring(const software_options& options) {
   CUSTOS_TRY(const auto apt, find_apt_folders());
+  if (is_there(apt.settings / apt_hook_name)) {
+    CUSTOS_CHECK(require_consent(options.yes,
+                                 "after the next boot, providers that require software=packaged "
+                                 "will refuse this host"));
+    CUSTOS_CHECK(mark_rebuild(apt));
+  } else if (!is_there(apt.state / rebuild_mark_name)) {
+    std::cout << "Measuring is already off.\n";
+    return exit_ok;
+  }
   std::error_code failed;
   fs::remove(apt.settings / apt_hook_name, failed);
   if (failed)
     return make_error(errc::storage_failure,
                       (apt.settings / apt_hook_name).string() + ": " + failed.message());
   upload_queue(apt).clear();
-  if (!options.keeps_initramfs)
-    CUSTOS_CHECK(rebuild_initramfs());
+  CUSTOS_CHECK(rebuild_if_marked(apt, options));
   std::cout << "apt no longer uploads packages. Measuring ends with the first boot of "
             << (options.keeps_initramfs ? "a rebuilt" : "the new")
             << " initramfs. Providers that require software=packaged will then refuse this host.\n";

@@ -9,6 +9,7 @@ struct software_options {
   bool keeps_initramfs = false;
   bool is_from_apt = false;
   bool only_if_needed = false;
+  bool yes = false;
 };
 
 result<int> start_measuring(const host::agent_address& agent, const software_options& options);

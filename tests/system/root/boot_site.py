@@ -50,7 +50,6 @@ class BootSite:
         s.start_cluster(SERVERS)
         s.trust_and_image(HOST)
         make_native_provider(s, PROVIDER)
-        s.custos("provider", "set", PROVIDER, "--claim", "phase=initramfs")
         s.start_host(HOST)
         s.connect_hosts()
         s.wait_state(HOST, "attested")
@@ -138,7 +137,7 @@ class BootSite:
 
     def keep_key(self) -> None:
         """Lets the host keep its key, as the next boot then does."""
-        self.stack.custos("provider", "set", PROVIDER, "--days-without-node", 7)
+        self.stack.custos("provider", "set", PROVIDER, "--days-without-node", 7, "--yes")
         self.reboot()
         self.unlock()
 

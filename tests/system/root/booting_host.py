@@ -33,7 +33,8 @@ class BootingHost:
         return subprocess.run([*before, *line], input=given, capture_output=True, text=True, check=False,
                               timeout=120)
 
-    def bind(self):
+    def bind(self, *options):
+        """Formats and binds the volume, and returns its recovery key."""
         self.disk.touch()
         os.truncate(self.disk, 20 << 20)
         cryptsetup("luksFormat", "--type", "luks2", "--pbkdf", "pbkdf2", "--pbkdf-force-iterations", 1000,
@@ -41,8 +42,9 @@ class BootingHost:
         (self.folder / "by-uuid").mkdir()
         (self.folder / "by-uuid" / cryptsetup("luksUUID", self.disk).strip()).symlink_to(self.disk)
         done = self.command("bind-root", self.disk, *self.places[:2], "--password-file", "-",
-                            "--boot-wait-seconds", 0, given=PASSPHRASE)
+                            "--boot-wait-seconds", 0, *options, given=PASSPHRASE)
         assert done.returncode == 0, done.stderr
+        return done.stdout.strip()
 
     def refresh(self, before=()):
         return self.command("refresh-root", *self.places, before=before)

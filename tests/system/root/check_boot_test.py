@@ -43,7 +43,6 @@ class CheckBoot(unittest.TestCase):
         s.start_cluster(("n1",))
         s.trust_and_image(HOST)
         make_native_provider(s, "root")
-        s.custos("provider", "set", "root", "--claim", "phase=initramfs")
         s.start_host(HOST)
         s.connect_hosts()
         s.wait_state(HOST, "attested")
@@ -120,10 +119,6 @@ class CheckBoot(unittest.TestCase):
 
     def listed(self, *options):
         return [one["boot_check"] for one in self.stack.custos_json("host", "list", *options)]
-
-    def test_binding_again_warns_before_it_replaces_the_recovery_key(self):
-        self.assertNotIn("bound already", self.bound.stderr)
-        self.assertRegex(self.bind(self.volume).stderr, "(?s)bound already.*this is the recovery key")
 
     def test_a_healthy_machine_comes_back(self):
         before = self.volume.file.read_bytes()
@@ -351,12 +346,12 @@ class CheckBoot(unittest.TestCase):
     def test_a_key_that_the_initramfs_would_not_get_or_that_was_never_tried_does_not_pass(self):
         self.volume.set_token({**self.volume.token(), "untested": True})
         self.finds("key", "unknown", "restored key", "bind-root")
-        self.stack.custos("provider", "set", "root", "--claim", "phase=system")
-        self.addCleanup(self.stack.custos, "provider", "set", "root", "--claim", "phase=initramfs")
+        self.stack.custos("provider", "set", "root", "--claim", "phase=system", "--yes")
+        self.addCleanup(self.stack.custos, "provider", "set", "root", "--claim", "none", "--yes")
         self.finds("key", "failed", "at boot", "phase")
 
     def test_a_rule_that_excludes_the_image_does_not_pass(self):
-        self.stack.custos("provider", "set", "root", "--images", "another")
+        self.stack.custos("provider", "set", "root", "--images", "another", "--yes")
         self.addCleanup(self.stack.custos, "undo", self.stack.custos_json("undo")[0]["number"], "--yes")
         self.finds("key", "failed", "")
 
@@ -411,19 +406,28 @@ class CheckBoot(unittest.TestCase):
                                     given=PASSPHRASE).returncode, 0)
         self.finds("key", "failed", "no longer has the key slot", "bind-root")
 
-    def test_a_key_that_the_system_gets_is_tested(self):
-        self.stack.custos("provider", "set", "root", "--claim", "none")
-        self.addCleanup(self.stack.custos, "provider", "set", "root", "--claim", "phase=initramfs")
-        self.finds("key", "warning", "the key from the node opens", "phase=initramfs")
-        token = self.volume.token()
-        self.bind(self.volume)
-        self.volume.set_token({**self.volume.token(), "key": token["key"]})
-        self.finds("key", "failed", "does not open", "bind-root")
+    def test_it_shows_what_becomes_of_a_hibernated_system(self):
+        def findings():
+            checks = json.loads(self.command("check-boot", "--output", "json").stdout)["checks"]
+            return [one for one in checks if one["check"] == "resume"]
+        named = {"conf/conf.d/resume": "RESUME=UUID=0f-1e\n"}
+        self.rebuild(named)
+        self.assertTrue(self.finds("resume", "warning", "without verifying")["stale_initramfs"])
+        current = {"usr/libexec/custos-initramfs/functions": (PACKAGING / "initramfs/functions").read_text()}
+        self.rebuild({**current, **named})
+        self.assertFalse(self.finds("resume", "warning", "UUID=0f-1e is not on bound")["stale_initramfs"])
+        self.files.choose(KERNEL, "ro resume=/dev/none")
+        self.finds("resume", "warning", "The kernel itself may still load", "noresume")
+        self.files.choose(KERNEL, "ro resume=/dev/none noresume")
+        self.assertEqual(findings(), [])
+        self.rebuild({**current, **named, "conf/conf.d/zz-last": "RESUME=none\n"})
+        self.files.choose(KERNEL, "ro")
+        self.assertEqual(findings(), [])
 
     def test_a_changed_boot_must_be_announced_and_accepted(self):
         s = self.stack
         self.rebuild({"new": "module"})
-        s.custos("image", "updates", "grub", "on", "--signer", s.admin / "ca.crt")
+        s.custos("image", "updates", "grub", "on", "--signer", s.admin / "ca.crt", "--yes")
         self.assertEqual(self.finds("next-boot", "unknown", "not announced", "custos-host announce")["exit"],
                          UNKNOWN)
         self.assertEqual(s.node_json("n1", "/config/v1/host-boots", linearizable=True)["objects"], [])
@@ -433,7 +437,7 @@ class CheckBoot(unittest.TestCase):
         self.assertEqual(self.command("refresh-root").returncode, 0)
         self.assertEqual(self.listed()[0]["comes_back"], "yes")
         self.assertIn("1 would come back", s.custos("status", check=False).stdout)
-        s.custos("image", "updates", "grub", "off")
+        s.custos("image", "updates", "grub", "off", "--yes")
         self.command("refresh-root")
         self.assertIn("has been withdrawn", self.listed("--boot-problems")[0]["problem"])
         self.assertNotIn("would come back", s.custos("status", check=False).stdout)
@@ -444,18 +448,18 @@ class CheckBoot(unittest.TestCase):
         self.assertNotIn("WOULD NOT", s.custos("status", check=False).stdout)
         self.command("refresh-root")
         self.assertEqual(self.listed()[0]["comes_back"], "yes")
-        undone = s.custos("undo", s.custos_json("undo")[0]["number"], check=False)
+        undone = s.custos("undo", s.custos_json("undo")[0]["number"], "--yes", check=False)
         self.assertIn(f"ends an approval for 1 host ({HOST})", undone.stderr)
         self.assertEqual(self.listed("--boot-problems")[0]["comes_back"], "unknown")
         for expected in ("yes", "unknown"):  # Each undo reverses the one before it.
-            s.custos("undo", s.custos_json("undo")[0]["number"])
+            s.custos("undo", s.custos_json("undo")[0]["number"], "--yes")
             self.assertEqual(self.listed()[0]["comes_back"], expected)
         self.command("refresh-root")
         self.assertEqual(self.listed()[0]["comes_back"], "no")
         s.custos("host", "approve", HOST, "--yes")
         self.command("refresh-root")
         self.assertEqual(self.listed()[0]["comes_back"], "yes")
-        s.custos("host", "approve", HOST, "--withdraw")
+        s.custos("host", "approve", HOST, "--withdraw", "--yes")
         self.assertIn("has been withdrawn", self.listed("--boot-problems")[0]["problem"])
         self.finds("next-boot", "unknown", "cannot be predicted", log=self.folder / "no-log")
 
@@ -474,14 +478,14 @@ class CheckBoot(unittest.TestCase):
     def test_a_refused_host_does_not_come_back(self):
         s = self.stack
         self.assertEqual(self.command("check-boot").returncode, YES)
-        s.custos("trust", "deny", "stolen", "--host", HOST)
+        s.custos("trust", "deny", "stolen", "--host", HOST, "--yes")
         try:
             self.assertEqual(self.listed()[0]["comes_back"], "unknown")
         finally:
-            s.custos("trust", "allow", "stolen")
+            s.custos("trust", "allow", "stolen", "--yes")
         s.custos("host", "quarantine", HOST, "on")
         self.addCleanup(s.agent, HOST, "attest")
-        self.addCleanup(s.custos, "host", "quarantine", HOST, "off")
+        self.addCleanup(s.custos, "host", "quarantine", HOST, "off", "--yes")
         self.assertEqual(self.listed()[0]["comes_back"], "no")
         self.assertRegex(s.custos("status", check=False).stdout, "Next boot +1 WOULD NOT COME BACK")
         self.finds("attestation", "failed", "quarantine", f"custos host verdict {HOST}")

@@ -25,6 +25,8 @@ from stack import test_arguments, wait_for
 
 BIND, ADD_LINES, TAKE_OVER, REFRESH, RESTORE, UNBIND = (
     commands for _, commands in blocks_of("Unlock a LUKS volume", "hosts/keys-for-programs.md"))
+ASKED_TAKE_OVER, ASKED_UNBIND = TAKE_OVER, UNBIND
+TAKE_OVER, UNBIND = (f"{command.strip()} --yes\n" for command in (TAKE_OVER, UNBIND))
 TYPE = "custos-volume"
 DEVICE, BY_UUID = pathlib.Path("/dev/vdb"), pathlib.Path("/dev/disk/by-uuid")
 SETTINGS, CRYPTTAB = pathlib.Path("/etc/custos/volumes/volumes.json"), pathlib.Path("/etc/crypttab")
@@ -125,14 +127,18 @@ class DataVolumes(HeaderSite):
         self.rotate()
         self.good(self.shell(REFRESH))
         self.assertNotEqual(self.register_entry()["primary_key"], entry["primary_key"])
-        self.stack.custos("provider", "retire", "disk", "--key", entry["primary_key"], "--force")
+        self.stack.custos("provider", "retire", "disk", "--key", entry["primary_key"], "--force", "--yes")
         self.good(self.shell(OPEN))
 
         self.volume.remove_tokens(TYPE)
         self.stack.custos("key", "recover", entry["id"], "--out", self.folder / "data.ckek")
         self.good(self.shell(RESTORE + OPEN))
+        header = DEVICE.read_bytes()
+        self.assertEqual(self.good(self.shell(RESTORE + BIND)).stdout, "")
+        self.refused(self.shell(ASKED_UNBIND), 64, "--yes")
+        self.assertTrue(DEVICE.read_bytes() == header)
 
-        self.good(self.shell(UNBIND))
+        self.good(self.shell(UNBIND + ASKED_UNBIND))
         self.assertEqual((self.volume.metadata()["tokens"], SETTINGS.exists()), ({}, False))
         self.assertEqual({str(self.volume.slot_of(key)) for key in (PASSPHRASE, recovery_key)},
                          set(self.volume.slots()))
@@ -161,7 +167,7 @@ class DataVolumes(HeaderSite):
 
     def test_unbinding_a_copy_leaves_the_original_bound(self):
         self.good(self.bind_data())
-        self.good(self.shell(f"cp /dev/vdb copy; custos-host unbind copy; {OPEN}"))
+        self.good(self.shell(f"cp /dev/vdb copy; custos-host unbind copy --yes; {OPEN}"))
 
     def test_another_host_needs_the_recovery_key(self):
         recovery_key = printed_key(self.good(self.bind_data()))
@@ -173,7 +179,8 @@ class DataVolumes(HeaderSite):
         self.stays_closed("gets no key")
         SETTINGS.unlink()
         self.stays_closed("is not bound on this host")
-        self.good(self.bind_data(key=recovery_key))
+        self.refused(self.bind_data(key=recovery_key), 64, "its key does not work")
+        self.good(self.bind_data("--yes", recovery_key))
         self.good(self.shell(OPEN))
 
         self.use_agent(HOST)
@@ -181,7 +188,8 @@ class DataVolumes(HeaderSite):
         self.refused(self.shell("custos-host bind --moved /dev/vdb"), 77, "give-keys")
         advice = s.custos("host", "give-keys", "web-2", HOST, check=False).stderr
         self.good(self.shell(f"{advice.split('`')[1]}; {OPEN}"))
-        self.assertEqual(len(self.volume.slots()), 3)
+        self.assertEqual((len(self.volume.slots()), self.volume.opens_with(recovery_key)), (3, True))
+        self.refused(self.shell("custos-host bind --moved /dev/vdb"), 0, "is already bound")
 
     def test_a_quarantined_host_needs_the_recovery_key(self):
         recovery_key = printed_key(self.good(self.bind_data()))
@@ -211,7 +219,7 @@ class DataVolumes(HeaderSite):
     def test_the_tpm_keeps_the_key_after_a_rewrap(self):
         s = self.stack
         self.good(self.bind_data("--boot-wait-seconds 0"))
-        s.custos("provider", "set", "disk", "--days-without-node", 7)
+        s.custos("provider", "set", "disk", "--days-without-node", 7, "--yes")
         self.addCleanup(s.custos, "provider", "set", "disk", "--days-without-node", 0)
         self.rotate()
         self.good(self.shell(REFRESH))
@@ -245,7 +253,8 @@ class DataVolumes(HeaderSite):
         self.good(self.bind_data())
         settings = SETTINGS.read_bytes()
         SmallVolume(DEVICE.parent, "--uuid", self.volume.uuid).file.rename(DEVICE)
-        self.good(self.bind_data())
+        self.refused(self.bind_data(), 64, "may be a forgery")
+        self.good(self.bind_data("--yes"))
         SETTINGS.write_bytes(settings)
         self.stays_closed("it is not the volume that was bound")
 
@@ -283,6 +292,9 @@ class DataVolumes(HeaderSite):
             self.refused(self.shell(f"echo /dev/mapper/data {mount} >/etc/fstab\n{TAKE_OVER}"), 65, why)
         self.refused(self.shell(f"echo /dev/vg/lv /srv ext4 defaults >/etc/fstab\n{TAKE_OVER}"), 65, "inside")
         self.good(self.shell("echo /dev/mapper/data /srv ext4 _netdev >/etc/fstab"))
+        before = self.volume.metadata()
+        self.refused(self.shell(ASKED_TAKE_OVER), 64, "Clevis will lose its key slots")
+        self.assertEqual(self.volume.metadata(), before)
         for room in (0, 600, 1100):
             self.volume.leave_room(room)
             before = self.volume.metadata()
@@ -305,7 +317,9 @@ class DataVolumes(HeaderSite):
         self.assertTrue(self.volume.opens_with(clevis_key))
         (self.memory / "opened").mkdir(parents=True)
         (self.memory / "opened/root").write_text(self.volume.uuid + "\n")
-        self.good(self.command("bind-root", DEVICE, "--from-clevis"))
+        self.refused(self.command("bind-root", DEVICE, "--from-clevis"), 64, "--yes")
+        self.good(self.command("bind-root", DEVICE, "--from-clevis", "--yes"))
+        self.assertNotIn("Clevis", self.good(self.command("bind-root", DEVICE, "--from-clevis")).stderr)
         self.assertEqual((self.volume.opens_with(clevis_key), self.volume.token()), (False, token))
 
     def test_check_boot_opens_the_volume_as_the_boot_would(self):
@@ -328,6 +342,9 @@ class DataVolumes(HeaderSite):
                       self.shell("custos-host check-boot || rm /etc/cryptsetup-keys.d/*").stdout)
         PLUG_IN.unlink()
         self.assertEqual([results(one) for one in ("_netdev", "_netdev,nofail")], [["failed"], ["warning"]])
+        self.assertTrue(self.volume.run("luksKillSlot", then=(2,)))
+        self.assertIn("no longer has its recovery key",
+                      self.shell("custos-host check-boot --output json").stdout)
 
     def test_a_zfs_pool_is_imported_after_its_volumes_and_before_guests(self):
         """systemd finds a cycle exactly if an added ordering contradicts the existing ones."""
@@ -393,7 +410,10 @@ units/custos-volumes-generator units
                 self.assertTrue(self.volume.opens_with(recovery_key))
             if is_new:
                 repeats += 1
-                again = self.good(self.shell(TAKE_OVER + OPEN))
+                again = self.shell(TAKE_OVER + OPEN)
+                if "an interrupted run may have printed it" in again.stderr:
+                    again = self.shell(f"{TAKE_OVER.strip()} --replace\n{OPEN}")
+                self.good(again)
                 self.assertTrue(self.volume.opens_with(printed_key(again) or recovery_key))
                 self.assertEqual(len(self.volume.slots()), 2)
         self.assertGreater(repeats, 6)

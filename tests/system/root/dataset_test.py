@@ -23,7 +23,9 @@ from stack import test_arguments, wait_for
 BIND, REBIND, RESCUE = (blocks_of(heading, "hosts/zfs.md")[0][1]
                         for heading in ("Bind a dataset", "Change the key", "If the servers are lost"))
 NAME, PROPERTY, OPEN = "tank/guests", "custos:binding", "custos-host open-datasets"
-UNBIND = f"echo a new passphrase | exec custos-host unbind {NAME} --password-file -"
+ASKED_REBIND, REBIND = REBIND, f"{REBIND.strip()} --yes"
+UNBIND = f"echo a new passphrase | exec custos-host unbind {NAME} --password-file - --yes"
+FIRST_BIND = f"echo a new passphrase | custos-host bind {NAME} --password-file - --yes"
 HOOK = f"{DOCS.parent}/packaging/proxmox/custos-hook 100"
 IMITATION = pathlib.Path(__file__).resolve().with_name("imitated_zfs.py")
 SETTINGS = pathlib.Path("/etc/custos/volumes")
@@ -80,7 +82,7 @@ class Datasets(HeaderSite):
         self.stack.agent(HOST, "attest")
         self.earlier_keys = {one["id"] for one in self.stack.custos_json("key", "list")}
         # A simulated boot cannot be predicted, so the last command, check-boot, would answer "unknown".
-        bind = BIND.rpartition("custos-host check-boot")[0]
+        bind = BIND.rpartition("custos-host check-boot")[0].strip() + " --yes\n"
         (self.recovery_key,) = printed_keys(self.good(self.shell(f"echo a first passphrase | {{ {bind} }}")))
 
     def shell(self, commands):
@@ -128,15 +130,47 @@ class Datasets(HeaderSite):
         self.stack.custos("provider", "rotate", "disk")
         confirm_primary_key(self.stack, "disk")
         self.good(self.shell("custos-host refresh-volumes"))
-        self.stack.custos("provider", "retire", "disk", "--key", entry["primary_key"], "--force")
+        self.stack.custos("provider", "retire", "disk", "--key", entry["primary_key"], "--force", "--yes")
         self.opens()
         self.assertEqual(current_key(), self.recovery_key)
 
         change(**{PROPERTY: ""})
         self.stays_locked(66, "has lost its property")
         self.stack.custos("key", "recover", entry["id"], "--out", self.folder / "key.ckek")
-        self.good(self.shell(f"custos-host restore-volume {NAME} --ciphertext key.ckek"))
+        for _ in range(2):
+            self.good(self.shell(f"custos-host restore-volume {NAME} --ciphertext key.ckek"))
         self.opens()
+
+    def changes_nothing(self, commands, code, text):
+        def state():
+            return STATE.read_bytes(), [file.read_bytes() for file in sorted(SETTINGS.iterdir())]
+        before, done = state(), self.shell(commands)
+        self.refused(done, code, text)
+        self.assertEqual((done.stdout, state()), ("", before))
+
+    def test_only_replace_ends_the_recovery_key(self):
+        bind = f"custos-host bind {NAME}"
+        for commands in (bind, FIRST_BIND):
+            self.changes_nothing(commands, 0, "keeps its key")
+        self.changes_nothing(ASKED_REBIND, 64, "--yes")
+        self.changes_nothing(UNBIND.removesuffix("--yes"), 64, "--yes")
+        self.changes_nothing(f"{bind} --boot-wait-seconds 5", 64, "only to LUKS volumes")
+        for option in ("--provider root", f"--recovery-recipient {self.public}"):
+            self.changes_nothing(f"{bind} {option} --yes", 64, "--replace")
+        (SETTINGS / "datasets.json").unlink()
+        change(keylocation="file:///etc/hostname")
+        self.good(self.shell(f"{bind}; {HOOK} pre-start"))
+        self.opens()
+        change(**{PROPERTY: ""})
+        self.changes_nothing(f"{bind} --yes", 64, "--replace")
+        lock()
+        self.changes_nothing(FIRST_BIND.replace("a new passphrase", self.recovery_key), 64, "--replace")
+
+    def test_a_first_binding_ends_the_passphrase_only_with_consent(self):
+        self.good(self.shell(UNBIND))
+        self.changes_nothing(UNBIND.removesuffix("--yes"), 0, "is not bound")
+        lock()
+        self.changes_nothing(FIRST_BIND.removesuffix("--yes"), 64, "will no longer open")
 
     def test_no_interruption_of_a_new_key_locks_anyone_out(self):
         for done in self.interrupted(f"exec {REBIND}"):
@@ -148,11 +182,11 @@ class Datasets(HeaderSite):
 
     def test_an_interrupted_first_bind_is_repeated_with_the_passphrase(self):
         self.good(self.shell(UNBIND))
-        again = f"echo a new passphrase | custos-host bind {NAME} --password-file -"
-        for done in self.interrupted(f"exec {REBIND}"):
+        for done in self.interrupted(f"exec custos-host bind {NAME} --yes"):
             self.assertIn(current_key(), ["a new passphrase", *printed_keys(done)])
             lock()
-            self.good(self.shell(again if current_key() == "a new passphrase" else REBIND))
+            again = self.good(self.shell(FIRST_BIND))
+            self.assertEqual([current_key()], printed_keys(again) or printed_keys(done))
             self.opens()
             self.good(self.shell(UNBIND))
 
@@ -179,11 +213,10 @@ class Datasets(HeaderSite):
                 self.good(self.shell(UNBIND))
             self.assertEqual((current_key(), PROPERTY in dataset()), ("a new passphrase", False))
             self.assertFalse((SETTINGS / "datasets.json").exists())
-            (self.recovery_key,) = printed_keys(self.good(self.shell(
-                f"echo a new passphrase | custos-host bind {NAME} --password-file -")))
+            (self.recovery_key,) = printed_keys(self.good(self.shell(FIRST_BIND)))
 
     def test_unbind_needs_a_new_passphrase(self):
-        self.refused(self.shell(f"custos-host unbind {NAME}"), 65, "--password-file")
+        self.refused(self.shell(f"custos-host unbind {NAME} --yes"), 65, "--password-file")
         self.refused(self.shell(UNBIND.replace("a new passphrase", self.recovery_key)), 77, "Custos has, too")
         self.refused(self.shell(UNBIND.replace("a new passphrase", "short")), 65, "8 to 512")
         self.opens()
@@ -191,7 +224,7 @@ class Datasets(HeaderSite):
         self.assertEqual(self.keys_in_use(), [])
 
     def test_a_key_that_cannot_be_printed_is_not_used(self):
-        self.assertNotEqual(self.shell(f"custos-host bind {NAME} >&-").returncode, 0)
+        self.assertNotEqual(self.shell(f"{REBIND} >&-").returncode, 0)
         self.assertEqual(current_key(), self.recovery_key)
 
     def test_a_backup_finds_the_right_one_of_two_keys(self):
@@ -243,14 +276,14 @@ class Datasets(HeaderSite):
                               stderr=subprocess.PIPE) as unit:
             self.addCleanup(unit.kill)
             self.assertIn("gets no key", unit.stderr.readline())
-            self.stack.custos("host", "quarantine", HOST, "off")
+            self.stack.custos("host", "quarantine", HOST, "off", "--yes")
             self.stack.agent(HOST, "attest")
             self.assertEqual(unit.wait(100), 0)
         self.good(self.shell(f"{HOOK} pre-start"))
 
     def test_a_kept_key_opens_it_without_a_server(self):
         s = self.stack
-        s.custos("provider", "set", "disk", "--days-without-node", 7)
+        s.custos("provider", "set", "disk", "--days-without-node", 7, "--yes")
         self.addCleanup(s.custos, "provider", "set", "disk", "--days-without-node", 0)
         self.good(self.shell(REBIND))
         s.stop("n1")
@@ -263,7 +296,7 @@ class Datasets(HeaderSite):
             wait_for("the host attests", lambda: s.agent(HOST, "attest", check=False).returncode == 0)
 
     def test_a_sealed_key_is_replaced_after_it_was_shown(self):
-        sealed = self.good(self.shell(f"{REBIND.strip()} --recovery-recipient {self.public}"))
+        sealed = self.good(self.shell(f"{REBIND} --recovery-recipient {self.public}"))
         self.assertEqual(sealed.stdout, "")
         show = f"custos-host show-recovery-key {NAME} --recipient-key {self.private}"
         shown = printed_keys(self.good(self.shell(show)))
@@ -281,7 +314,8 @@ class Datasets(HeaderSite):
         with zfs_state() as state:
             del state["datasets"][NAME]
         self.refused(self.shell(OPEN), 66, "does not exist")
-        self.assertIn("no dataset was changed", self.good(self.shell(f"custos-host unbind {NAME}")).stderr)
+        self.changes_nothing(f"custos-host unbind {NAME}", 64, "--yes")
+        self.refused(self.shell(f"custos-host unbind {NAME} --yes"), 0, "no dataset was changed")
         self.good(self.shell(OPEN))
 
     def test_check_boot_does_not_assume_that_the_pool_is_imported(self):

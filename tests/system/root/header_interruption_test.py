@@ -12,8 +12,8 @@ import subprocess
 import unittest
 
 import root_disk_test
-from header_site import HeaderSite, SmallVolume
-from root_disk_test import PASSPHRASE
+from header_site import SmallVolume, WitnessedSite
+from root_disk_test import PASSPHRASE, REPLACE, USAGE
 from stack import test_arguments
 
 # Free bytes in the header: from none to enough for a first binding with the whole certificate.
@@ -51,11 +51,12 @@ def states_after_power_loss(trace, volume, settings, start, end):
     assert (bytes(image), current) == end, "the trace lacks a write"
 
 
-class Interruptions(HeaderSite):
+class Interruptions(WitnessedSite):
     def setUp(self):
         super().setUp()
         self.volume = self.foreign = None
-        self.unbinds = False
+        self.unbinds = self.keeps_printed_key = False
+        self.environment = ()  # A prefix for every bind-root.
         self.recovery_keys = []  # Those that the user had before the command.
 
     def start_bound(self, sealed=False):
@@ -114,11 +115,17 @@ class Interruptions(HeaderSite):
         if state in repeated:
             return
         repeated.add(state)
-        was_finished = is_finished()
+        was_finished, was_valid = is_finished(), output.strip() and self.volume.opens_with(output.strip())
         self.restore(interrupted)
         again = run(())
+        if self.keeps_printed_key and was_valid:
+            self.assertTrue(self.volume.opens_with(output.strip()), again.stderr)
+        if again.returncode == USAGE:
+            self.assertIn("an interrupted run may have printed it", again.stderr)
+            self.assertEqual(self.save(), interrupted)
+            again = self.bind(self.volume, *REPLACE, before=self.environment)
         # A header may have room for the first binding, but not for replacing it.
-        if not was_finished and "is now in the settings" not in again.stderr:
+        if not was_finished:
             self.good(again)
         self.assert_nothing_is_lost(again.stdout.encode() or output)
         self.assertTrue(is_finished(), again.stderr)
@@ -161,7 +168,7 @@ class Interruptions(HeaderSite):
                 and not any(map(self.volume.opens_with, self.recovery_keys)))
 
     def test_binding(self):
-        self.volume = SmallVolume(self.volumes)
+        self.volume, self.keeps_printed_key = SmallVolume(self.volumes), True
         self.interrupt_in_all_ways(lambda before: self.bind(self.volume, before=before),
                                    self.has_only_new_keys, ("write", "rename"))
 
@@ -175,32 +182,41 @@ class Interruptions(HeaderSite):
         (older / library.name).write_bytes(library.read_bytes().replace(
             b"crypt_keyslot_context_init_by_token\0", b"crypt_keyslot_context_init_by_toke_\0"))
         self.volume = SmallVolume(self.volumes)
-        slot_counts = set()
+        slot_counts, self.environment = set(), ("env", f"LD_LIBRARY_PATH={older}")
 
         def is_finished():
             slot_counts.add(len(self.volume.slots()))
             return self.listed() == {self.volume.uuid} and len(self.volume.slots()) in (3, 4)
         self.lose_power_at_each_write(
-            lambda before: self.bind(self.volume, before=("env", f"LD_LIBRARY_PATH={older}", *before)),
+            lambda before: self.bind(self.volume, before=(*self.environment, *before)),
             is_finished)
         # A slot that was written but not yet recorded cannot be proven to be ours, so it stays.
         self.assertIn(4, slot_counts)
 
-    def test_binding_again(self):
+    def test_replacing(self):
         self.start_bound()
-        self.interrupt_in_all_ways(lambda before: self.bind(self.volume, before=before),
+        self.interrupt_in_all_ways(lambda before: self.bind(self.volume, *REPLACE, before=before),
                                    self.has_only_new_keys)
 
-    def test_binding_again_with_a_sealed_recovery_key(self):
+    def test_a_new_key_beside_the_old_recovery_key(self):
         self.start_bound()
-        self.fill_header(lambda before: self.bind(self.volume, sealed=True, before=before),
+        former = self.provider_key(self.volume)
+        self.volume.set_token({**self.volume.token(), "untested": True})
+        self.lose_power_at_each_write(
+            lambda before: self.bind(self.volume, "--yes", before=before),
+            lambda: len(self.volume.slots()) == 3 and not self.volume.opens_with(former)
+            and self.volume.opens_with(self.recovery_keys[0]))
+
+    def test_replacing_with_a_sealed_recovery_key(self):
+        self.start_bound()
+        self.fill_header(lambda before: self.bind(self.volume, *REPLACE, sealed=True, before=before),
                          self.has_only_new_keys)
 
     def test_unbinding(self):
         self.unbinds = True
         self.start_bound(sealed=True)
         self.interrupt_in_all_ways(
-            lambda before: self.command("unbind-root", self.volume.file, before=before),
+            lambda before: self.command("unbind-root", self.volume.file, "--yes", before=before),
             lambda: len(self.volume.slots()) == 2 and not self.volume.token() and not self.listed(),
             ("write", "fsync", "unlink"))
 
@@ -245,14 +261,14 @@ class Interruptions(HeaderSite):
     def test_a_node_that_disappears_during_a_command(self):
         s = self.stack
         self.start_bound()
-        line = self.command_line("bind-root", self.volume.file, "--password-file", "-")
+        line = self.command_line("bind-root", self.volume.file, *REPLACE, "--password-file", "-")
         with subprocess.Popen(line, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE) as binding:
             self.assertIn(b"is bound already", binding.stderr.readline())  # It waits for the passphrase.
             s.stop("n1")
             output, _ = binding.communicate(PASSPHRASE, timeout=120)
         state = self.save()
-        self.assertNotEqual(self.bind(self.volume).returncode, 0)
+        self.assertNotEqual(self.bind(self.volume, *REPLACE).returncode, 0)
         self.assertNotEqual(self.command("refresh-root").returncode, 0)
         self.assertEqual(self.save(), state)
         s.start_node("n1")

@@ -7,8 +7,8 @@ import random
 import unittest
 
 import root_disk_test
-from header_site import QUICK, HeaderSite, SmallVolume, printed_key
-from root_disk_test import PASSPHRASE
+from header_site import QUICK, SmallVolume, WitnessedSite, printed_key
+from root_disk_test import PASSPHRASE, REPLACE
 from stack import test_arguments
 
 SEED, HISTORIES, STEPS = 1, 3, 40
@@ -17,9 +17,10 @@ SEED, HISTORIES, STEPS = 1, 3, 40
 class History:
     """The methods in WEIGHTS are the steps. They keep track of the keys that must open the volume."""
 
-    WEIGHTS = {"bind": 6, "unbind": 2, "refresh": 2, "show": 3, "boot": 1, "forget_the_record": 1,
-               "add_passphrase": 5, "change_passphrase": 2, "remove_passphrase": 2, "change_recovery_key": 3,
-               "remove_slot_of_custos": 4, "reencrypt": 1, "change_foreign_token": 2}
+    WEIGHTS = {"bind": 4, "replace": 4, "unbind": 2, "refresh": 2, "show": 3, "boot": 1,
+               "forget_the_record": 1, "add_passphrase": 5, "change_passphrase": 2, "remove_passphrase": 2,
+               "change_recovery_key": 3, "remove_slot_of_custos": 4, "reencrypt": 1,
+               "change_foreign_token": 2}
 
     def __init__(self, site, seed):
         self.site, self.random, self.volume = site, random.Random(seed), SmallVolume(site.volumes)
@@ -50,8 +51,21 @@ class History:
         return f"passphrase of step {len(self.steps)}".encode()
 
     def bind(self):
+        """Without --replace, a recovery key that the user has seen stays, whatever else happens."""
+        site, volume = self.site, self.volume
+        token = volume.token()
+        slot = volume.slot_of(self.recovery_key) if self.recovery_key else None
+        worked = slot is not None and (not token or slot == token["recovery"]["slot"])
+        done = site.bind(volume, "--yes", key=self.any_passphrase(), before=self.fault())
+        if worked:
+            site.assertTrue(volume.opens_with(self.recovery_key), self.steps)
+        if done.returncode == 0:
+            self.recovery_key = printed_key(done) or self.recovery_key
+            site.assertTrue(volume.opens_with(site.provider_key(volume)), self.steps)
+
+    def replace(self):
         site, volume, sealed = self.site, self.volume, self.random.random() < 0.5
-        done = site.bind(volume, key=self.any_passphrase(), sealed=sealed, before=self.fault())
+        done = site.bind(volume, *REPLACE, key=self.any_passphrase(), sealed=sealed, before=self.fault())
         if done.returncode == 0:
             self.recovery_key = None if sealed else printed_key(done)
             for key in (self.recovery_key or site.sealed_key(volume), site.provider_key(volume)):
@@ -61,7 +75,7 @@ class History:
         token = self.volume.token()
         is_current = (token and self.recovery_key
                       and self.volume.slot_of(self.recovery_key) == token["recovery"]["slot"])
-        self.site.command("unbind-root", self.volume.file, before=self.fault())
+        self.site.command("unbind-root", self.volume.file, "--yes", before=self.fault())
         if is_current:
             self.site.assertTrue(self.volume.opens_with(self.recovery_key), self.steps)
             if not self.volume.token():
@@ -131,7 +145,7 @@ class History:
         self.foreign = self.volume.token("other")
 
 
-class Histories(HeaderSite):
+class Histories(WitnessedSite):
     def test_no_passphrase_is_lost(self):
         for seed in range(SEED, SEED + HISTORIES):
             with self.subTest(seed=seed):

@@ -8,11 +8,12 @@ import os
 import pathlib
 import tempfile
 
-from root_disk_test import HOST, PASSPHRASE, Site, Volume, cryptsetup
+from root_disk_test import HOST, KERNEL, PASSPHRASE, Site, Volume, cryptsetup
 
 QUICK = ("--pbkdf", "pbkdf2", "--pbkdf-force-iterations", 1000)
 FOREIGN_TOKEN = 9
 JSON_BYTES = 12287
+WITNESS = "witness"
 LIBRARY = ctypes.CDLL("libcryptsetup.so.12")
 
 
@@ -102,13 +103,11 @@ class SmallVolume(Volume):
 
 
 class HeaderSite(Site):
-    """The provider releases keys in every phase, so that a test can get them, too."""
-
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.stack.wait_state(HOST, "attested")
-        cls.provider_keys, cls.sealed_keys = {}, {}
+        cls.sealed_keys = {}
         cls.private, cls.public = cls.make_recipient("recovery")
 
     @classmethod
@@ -137,9 +136,8 @@ class HeaderSite(Site):
         return super().command(*arguments, given=given, before=before)
 
     def provider(self, *options):
-        self.stack.custos("provider", "set", "root", *options)
-        self.addCleanup(self.stack.custos, "provider", "set", "root", "--claim", "none",
-                        "--days-without-node", 0)
+        self.set_provider(*options)
+        self.addCleanup(self.set_provider, "--claim", "none", "--days-without-node", 0)
 
     def bind(self, volume, *options, key=PASSPHRASE, sealed=False, before=()):
         recipient = ("--recovery-recipient", self.public) if sealed else ()
@@ -157,17 +155,6 @@ class HeaderSite(Site):
 
     def listed(self):
         return set(json.loads(self.settings.read_text())["volumes"]) if self.settings.exists() else set()
-
-    def provider_key(self, volume):
-        """Returns the key that a node releases for the volume's token."""
-        text = volume.token()["key"]["ciphertext"]
-        if text not in self.provider_keys:
-            file = self.folder / "root.ckek"
-            file.write_bytes(base64.urlsafe_b64decode(text + "=="))
-            done = self.good(self.command("get-key", "--ciphertext", file, "--context", f"root:{volume.uuid}",
-                                          "--format", "hex"))
-            self.provider_keys[text] = bytes.fromhex(done.stdout)
-        return self.provider_keys[text]
 
     def sealed_key(self, volume):
         """Returns what show-recovery-key prints for a copy of the volume."""
@@ -189,6 +176,33 @@ class HeaderSite(Site):
         paths = (volume.file, self.settings, f"{self.settings}.new", self.settings.parent)
         return self.strace("-s0", "-e", f"trace={call}", "-e", f"inject={call}:error={error}:when={when}",
                            *(word for path in paths for word in ("-P", path)))
+
+
+class WitnessedSite(HeaderSite):
+    """Only an initramfs gets a root volume's key. So that a test can see it without a reboot, the keys are
+    shared with a second host, which never leaves its initramfs."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        s, cls.provider_keys = cls.stack, {}
+        s.custos("provider", "set", "root", "--owner", "shared", "--yes")
+        s.add_host(WITNESS, KERNEL)
+        (s.folder / "word").write_bytes(b"custos:enter-initramfs")
+        s.run("tpm2_pcrevent", "--tcti", s.hosts[WITNESS]["tcti"], 15, s.folder / "word")
+        s.start_host(WITNESS, managed=False)
+        s.agent(WITNESS, "join", s.custos("host", "join-token").strip(), "--wait-seconds", 60)
+
+    def provider_key(self, volume):
+        """Returns the key that a node releases for the volume's token."""
+        text = volume.token()["key"]["ciphertext"]
+        if text not in self.provider_keys:
+            file = self.folder / "root.ckek"
+            file.write_bytes(base64.urlsafe_b64decode(text + "=="))
+            done = self.stack.agent(WITNESS, "get-key", "--ciphertext", file, "--context",
+                                    f"root:{volume.uuid}", "--format", "hex", "--wait-seconds", 60)
+            self.provider_keys[text] = bytes.fromhex(done.stdout)
+        return self.provider_keys[text]
 
 
 def printed_key(done):

@@ -10,24 +10,30 @@ import unittest
 
 import root_disk_test
 from administrator import make_native_provider
-from header_site import QUICK, HeaderSite, SmallVolume, printed_key
-from root_disk_test import DENIED, PASSPHRASE, cryptsetup
+from header_site import QUICK, SmallVolume, WitnessedSite, printed_key
+from root_disk_test import DENIED, PASSPHRASE, REPLACE, USAGE, cryptsetup
 from stack import test_arguments, wait_for
 
 OTHER = b"of a colleague"
 
 
-class Headers(HeaderSite):
+class Headers(WitnessedSite):
     def unbind(self, name, *options, given=""):
         return self.command("unbind-root", name, f"--volumes-dir={self.volumes}", *options, given=given)
 
     def unbind_with_passphrase(self, volume):
         return self.unbind(volume.file, "--password-file", "-", given=PASSPHRASE.decode())
 
+    def repair(self, volume):
+        return self.bind(volume, "--yes")
+
+    def replace(self, volume, *options, **how):
+        return self.bind(volume, *REPLACE, *options, **how)
+
     def test_a_passphrase_under_the_number_of_our_slot_stays(self):
         for released in (False, True):
             for slot in (1, 2):
-                for command in (self.bind, self.unbind_with_passphrase):
+                for command in (self.replace, self.repair, self.unbind_with_passphrase):
                     volume, _ = self.bound()
                     if released:
                         volume.make_released()
@@ -49,7 +55,8 @@ class Headers(HeaderSite):
         volume, first = self.bound()
         key = self.provider_key(volume)
         volume.make_released()
-        done = self.good(self.bind(volume, sealed=True))
+        self.good(self.command("unlock-root"))
+        done = self.good(self.replace(volume, sealed=True))
         self.assertIn("once held the former recovery key", done.stderr)
         self.assertEqual((volume.opens_with(key), volume.opens_with(first)), (False, True))
 
@@ -57,13 +64,13 @@ class Headers(HeaderSite):
         key = self.provider_key(volume)
         self.good(self.command("unlock-root"))
         shown = printed_key(self.good(self.show(volume.file)))
-        self.provider("--claim", "phase=initramfs")
-        self.assertNotIn("cannot prove", self.good(self.bind(volume, "--recovery-recipient", "none")).stderr)
+        done = self.good(self.replace(volume, "--recovery-recipient", "none"))
+        self.assertNotIn("cannot prove", done.stderr)
         self.assertEqual((volume.opens_with(key), volume.opens_with(shown)), (False, False))
 
         volume.make_released()
         slots = volume.slots()
-        self.refused(self.unbind(volume.file), 1, "stays in its header")
+        self.refused(self.unbind(volume.file, "--yes"), DENIED, "no other key is known")
         self.assertIn("once held the key from Custos", self.good(self.unbind_with_passphrase(volume)).stderr)
         self.assertEqual((volume.slots(), volume.token()), (slots, None))
 
@@ -78,9 +85,9 @@ class Headers(HeaderSite):
         key = self.provider_key(volume)
         self.assertTrue(volume.run("luksRemoveKey", key=recovery_key))
         self.assertTrue(volume.store("luksChangeKey", OTHER))
-        self.refused(self.unbind(volume.file), 1, "stays in its header")
+        self.refused(self.unbind(volume.file, "--yes"), DENIED, "no other key is known")
         self.refused(self.unbind(volume.file, "--password-file", "-", given="wrong"), DENIED, "no key slot")
-        self.assertEqual((volume.opens_with(self.provider_key(volume)), self.listed()), (True, set()))
+        self.assertEqual((volume.opens_with(self.provider_key(volume)), self.listed()), (True, {volume.uuid}))
         self.good(self.unbind(volume.file, "--password-file", "-", given=OTHER.decode()))
         self.assertEqual((volume.opens_with(key), volume.metadata()["tokens"]), (False, {}))
 
@@ -89,12 +96,12 @@ class Headers(HeaderSite):
         self.refused(self.unbind(volume.file), DENIED, "is the last one")
 
     def test_a_damaged_slot_is_no_way_in(self):
-        for damaged, is_unbound in (((2,), True), ((0,), True), ((0, 2), False)):
+        for damaged, is_unbound in (((2,), True), ((0,), False), ((0, 2), False)):
             volume, _ = self.bound()
             key = self.provider_key(volume)
             for slot in damaged:
                 volume.damage(slot)
-            self.assertEqual(self.unbind(volume.file).returncode, 0 if is_unbound else 1)
+            self.assertEqual(self.unbind(volume.file, "--yes").returncode, 0 if is_unbound else DENIED)
             self.assertEqual((volume.opens_with(key), volume.token() is None), (not is_unbound, is_unbound))
 
     def test_a_shown_recovery_key_stays_if_its_replacement_is_damaged(self):
@@ -122,15 +129,15 @@ class Headers(HeaderSite):
     def test_a_sealed_recovery_key_can_be_shown_after_unbinding(self):
         volume, shown = self.bound(sealed=True)
         self.assertTrue(volume.run("luksRemoveKey"))
-        self.good(self.unbind(volume.file))
+        self.good(self.unbind(volume.file, "--password-file", "-", given=shown.decode()))
         self.assertEqual(printed_key(self.good(self.show(volume.file))), shown)
         self.assertTrue(volume.opens_with(shown))
 
     def test_a_new_recovery_key_is_not_sealed_to_a_former_recipient(self):
         volume, _ = self.bound()
-        self.good(self.bind(volume, "--recovery-recipient", self.make_recipient("former")[1]))
+        self.good(self.replace(volume, "--recovery-recipient", self.make_recipient("former")[1]))
         in_the_initramfs = self.settings.read_bytes()
-        self.good(self.bind(volume, sealed=True))
+        self.good(self.replace(volume, sealed=True))
         shown = printed_key(self.good(self.show(volume.file)))
         self.settings.write_bytes(in_the_initramfs)
         self.assertIn("another recipient", self.good(self.command("unlock-root")).stderr)
@@ -138,27 +145,29 @@ class Headers(HeaderSite):
 
     def test_a_rebind_keeps_the_earlier_choices(self):
         volume, _ = self.bound()
-        self.assertNotIn("only printed", self.good(self.bind(volume, sealed=True)).stderr)
+        self.assertNotIn("only printed", self.good(self.replace(volume, sealed=True)).stderr)
         make_native_provider(self.stack, "chosen")
-        self.good(self.bind(volume, "--provider", "chosen"))
+        self.good(self.bind(volume, "--provider", "chosen", "--yes"))
         settings = self.settings.read_text()
-        again = self.command("bind-root", volume.file, "--password-file", "-", given=PASSPHRASE.decode())
+        again = self.command("bind-root", volume.file, *REPLACE, "--password-file", "-",
+                             given=PASSPHRASE.decode())
         self.assertIn("bound to the provider chosen", self.good(again).stderr)
         self.assertEqual(self.settings.read_text(), settings)
         self.assertTrue(volume.opens_with(printed_key(self.good(self.show(volume.file)))))
-        self.assertIn("only printed", self.good(self.bind(volume, "--recovery-recipient", "none")).stderr)
+        self.assertIn("only printed", self.good(self.replace(volume, "--recovery-recipient", "none")).stderr)
 
     def test_a_recovery_key_that_cannot_be_printed_replaces_nothing(self):
         volume, recovery_key = self.bound()
         token = volume.token()
-        self.refused(self.bind(volume, before=("sh", "-c", '"$@" >/dev/full', "sh")), 73, "standard output")
+        done = self.replace(volume, before=("sh", "-c", '"$@" >/dev/full', "sh"))
+        self.refused(done, 73, "standard output")
         self.assertEqual((volume.token(), volume.slot_of(recovery_key), len(volume.slots())), (token, 2, 3))
 
     def test_a_volume_that_is_being_reencrypted_is_not_changed(self):
         volume, _ = self.bound()
         self.assertTrue(volume.run("reencrypt", "--init-only", "--key-slot", 0, *QUICK))
         before = volume.file.read_bytes()
-        for done in (self.bind(volume), self.unbind(volume.file)):
+        for done in (self.replace(volume), self.unbind(volume.file, "--yes")):
             self.assertNotEqual(done.returncode, 0, done.stderr)
         self.assertEqual(volume.file.read_bytes(), before)
 
@@ -170,14 +179,18 @@ class Headers(HeaderSite):
             warnings = self.good(self.bind(root, f"--volumes-dir={self.volumes}")).stderr
             self.assertIn(f"unbind-root UUID={lost.uuid}", warnings.replace("'", ""))
             self.refused(self.unbind(self.folder / "sdb2"), 66, f"UUID={lost.uuid}")
-            self.good(self.unbind(name.format(uuid=lost.uuid, file=lost.file)))
+            operand = name.format(uuid=lost.uuid, file=lost.file)
+            self.refused(self.unbind(operand), USAGE, "--yes")
+            self.assertEqual(self.listed(), {root.uuid, lost.uuid})
+            self.good(self.unbind(operand, "--yes"))
+            self.refused(self.unbind(lost.uuid), 0, "is not bound")
             self.assertEqual(self.listed(), {root.uuid})
         formatted, _ = self.bound()
         other, _ = self.bound()
         formatted.file.write_bytes(other.file.read_bytes())
-        self.good(self.unbind(formatted.file))
+        self.good(self.unbind(formatted.file, "--yes"))
         self.assertEqual(formatted.file.read_bytes(), other.file.read_bytes())
-        self.good(self.unbind(f"UUID={other.uuid}"))
+        self.good(self.unbind(f"UUID={other.uuid}", "--yes"))
         self.assertEqual((other.token(), self.listed()), (None, {root.uuid}))
 
     def test_key_files_are_used_byte_for_byte(self):
@@ -223,7 +236,7 @@ class Headers(HeaderSite):
         second = SmallVolume(self.volumes)
         (self.folder / "key").write_bytes(PASSPHRASE)
         commands = {"bind": ("bind-root", second.file, "--key-file", self.folder / "key"),
-                    "unbind": ("unbind-root", first.file), "refresh": ("refresh-root",)}
+                    "unbind": ("unbind-root", first.file, "--yes"), "refresh": ("refresh-root",)}
         lock = os.open(self.settings.parent, os.O_RDONLY)
         try:
             fcntl.flock(lock, fcntl.LOCK_EX)
@@ -243,7 +256,7 @@ class Headers(HeaderSite):
             volume, _ = self.bound()
             reader, writer = os.pipe()
             os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
-            line = self.command_line("bind-root", volume.file, "--password-file", "-")
+            line = self.command_line("bind-root", volume.file, *REPLACE, "--password-file", "-")
             with concurrent.futures.ThreadPoolExecutor() as pool, open(reader, "rb", buffering=0) as pipe:
                 running = pool.submit(subprocess.run, line, input=PASSPHRASE, stdout=writer,
                                       stderr=subprocess.PIPE, timeout=120)

@@ -19,7 +19,8 @@ from stack import Stack, test_arguments, wait_for
 BINARIES = None
 HOST, KERNEL = "web-1", "6.1.0-1"
 PASSPHRASE = b"typed by a person"
-DENIED, UNAVAILABLE = 77, 69
+DENIED, UNAVAILABLE, USAGE = 77, 69, 64
+REPLACE = ("--replace", "--yes")
 
 
 def cryptsetup(*arguments, given=b""):
@@ -109,9 +110,12 @@ class Site(unittest.TestCase):
         self.volumes.mkdir()
         if "n1" not in s.children:
             s.start_node("n1")
-        s.custos("provider", "set", "root", "--claim", "phase=initramfs", "--days-without-node", 0)
+        self.set_provider("--claim", "none", "--days-without-node", 0)
         self.reboot()
         self.start_system()
+
+    def set_provider(self, *options):
+        self.stack.custos("provider", "set", "root", *options, "--yes")
 
     def reboot(self, kernel=KERNEL):
         if HOST in self.stack.children:
@@ -149,7 +153,7 @@ class Site(unittest.TestCase):
 
     def quarantine(self):
         self.stack.custos("host", "quarantine", HOST, "on")
-        self.addCleanup(self.stack.custos, "host", "quarantine", HOST, "off")
+        self.addCleanup(self.stack.custos, "host", "quarantine", HOST, "off", "--yes")
 
 
 class RootDisk(Site):
@@ -182,7 +186,6 @@ class RootDisk(Site):
         enrolments = self.reported("attest.key")
         self.opens(volume)
         self.assertEqual(self.reported("attest.key"), enrolments, "the certificate is in the header")
-        key = self.keys()[volume.uuid]
         shutil.rmtree(self.memory)
         # Root does once more what the initramfs did.
         self.refused(self.command("unlock-root"), DENIED, "only in an initramfs")
@@ -192,8 +195,8 @@ class RootDisk(Site):
         ciphertext.write_bytes(base64.urlsafe_b64decode(volume.token()["key"]["ciphertext"] + "=="))
         asked = ("get-key", "--ciphertext", ciphertext, "--context", f"root:{volume.uuid}", "--format", "hex")
         self.refused(self.command(*asked), DENIED, "only in an initramfs")
-        self.stack.custos("provider", "set", "root", "--claim", "phase=system")
-        self.assertEqual(self.good(self.command(*asked)).stdout, key.hex())
+        self.set_provider("--claim", "phase=system")
+        self.assertEqual(self.command(*asked).returncode, DENIED)
         self.refused(self.initramfs(), DENIED, "no keys in an initramfs")
 
     def test_a_boot_uses_a_quick_digest_and_replaces_a_wrong_one(self):
@@ -237,7 +240,7 @@ class RootDisk(Site):
 
     def test_a_volume_in_the_place_of_another_opens_none(self):
         first, second = sorted((self.bound()[0], self.bound()[0]), key=lambda volume: volume.uuid)
-        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.set_provider("--days-without-node", 7)
         self.opens(first)
         token, key = second.token(), self.keys()[second.uuid]
         other = Volume(self.volumes, "--uuid", second.uuid)
@@ -300,25 +303,28 @@ class RootDisk(Site):
         volume.set_token(token)
         self.refuses_header(volume, segment_with(encryption="aes-\x9b2J"), r"aes-\u009b2J")
 
-    def test_binding_warns_of_settings_that_give_the_key_away(self):
+    def test_binding_warns_of_a_boot_that_marks_no_phase(self):
         volume = Volume(self.volumes)
-        self.stack.custos("provider", "set", "root", "--claim", "none")
         warnings = self.good(self.bind(volume)).stderr
-        self.assertIn("custos provider set root --claim phase=initramfs", warnings)
         self.assertRegex(warnings, r"the image \S+ accepts the current boot.*provider set root --images")
-        self.stack.custos("provider", "set", "root", "--claim", "phase=initramfs")
         self.opens(volume)
         self.start_system()
         self.assertNotIn("provider set", self.good(self.bind(volume)).stderr)
 
-    def test_binding_again_replaces_and_unbinding_removes(self):
+    def test_the_initramfs_proves_its_phase_whatever_pcrs_are_configured(self):
+        volume, _ = self.bound()
+        self.reboot()
+        self.good(self.command("unlock-root", "--pcrs", *map(str, range(15))))
+        self.assertTrue(volume.opens_with(self.keys()[volume.uuid]))
+
+    def test_replace_ends_the_old_keys_and_unbinding_removes(self):
         volume, first = self.bound()
-        second = self.good(self.bind(volume)).stdout.strip().encode()
+        second = self.good(self.bind(volume, *REPLACE)).stdout.strip().encode()
         self.assertEqual((volume.opens_with(first), volume.opens_with(second)), (False, True))
         self.assertEqual(len(volume.slots()), 3)
         self.opens(volume)
         key = self.keys()[volume.uuid]
-        self.good(self.command("unbind-root", volume.file))
+        self.good(self.command("unbind-root", volume.file, "--yes"))
         self.assertEqual([volume.opens_with(one) for one in (key, second, PASSPHRASE)], [False, True, True])
         self.assertEqual([file.name for file in (self.folder / "etc").iterdir()], ["given-up.json"])
 
@@ -332,7 +338,7 @@ class RootDisk(Site):
         self.assertEqual(volume.file.read_bytes(), before)
         self.refused(self.command("bind-root", __file__), 65, "expected a LUKS volume")
         self.refused(self.command("bind-root", self.folder / "none"), 66, "cannot be read")
-        self.refused(self.command("unbind-root", volume.file), 66, "is not bound")
+        self.refused(self.command("unbind-root", volume.file), 0, "is not bound")
 
     def test_a_token_that_cannot_be_read_is_not_overwritten(self):
         volume, _ = self.bound()
@@ -380,25 +386,25 @@ class RootDisk(Site):
         self.assertFalse(volume.opens_with(shown))
         self.start_system()
         shown = show()
-        self.stack.custos("provider", "set", "root", "--claim", "none")
         self.good(self.command("refresh-root"))
+        self.opens(volume)
         self.assertFalse(volume.opens_with(shown))
         self.assertEqual((self.reported("key.recovery-key-shown"), len(volume.slots())), (2, 3))
 
     def test_a_kept_key_ends_when_no_initramfs_may_open_it(self):
         volume, _ = self.bound()
-        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.set_provider("--days-without-node", 7)
         self.opens(volume)
         self.start_system()
         self.good(self.command("refresh-root"))
         self.assertIn("kept", volume.token())
-        self.stack.custos("provider", "set", "root", "--claim", "phase=system")
+        self.set_provider("--claim", "phase=system")
         self.assertIn("no longer kept", self.good(self.command("refresh-root")).stderr)
         self.assertNotIn("kept", volume.token())
 
     def test_a_kept_key_survives_the_hourly_refresh_during_an_outage(self):
         volume, _ = self.bound()
-        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.set_provider("--days-without-node", 7)
         self.opens(volume)
         self.start_system()
         self.stack.stop("n1")
@@ -410,7 +416,7 @@ class RootDisk(Site):
 
     def test_a_kept_key_ends_if_an_outage_follows_a_refusal(self):
         volume, _ = self.bound()
-        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.set_provider("--days-without-node", 7)
         self.opens(volume)
         self.start_system()
         self.quarantine()
@@ -425,7 +431,7 @@ class RootDisk(Site):
 
     def test_a_kept_key_is_sealed_once_and_used_when_all_connections_are_refused(self):
         volume, _ = self.bound("--kept-key-wait-seconds", 3600, wait=3600)
-        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.set_provider("--days-without-node", 7)
         self.opens(volume)
         sealed = volume.token()["kept"]["private"]
         self.opens(volume)
@@ -436,7 +442,7 @@ class RootDisk(Site):
 
     def test_a_kept_key_ends_on_every_volume_of_a_refused_boot(self):
         volumes = [self.bound()[0], self.bound()[0]]
-        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.set_provider("--days-without-node", 7)
         self.good(self.initramfs())
         self.assertEqual(["kept" in one.token() for one in volumes], [True, True])
         self.quarantine()
@@ -446,7 +452,7 @@ class RootDisk(Site):
     def test_a_kept_key_opens_this_boot_for_its_days(self):
         s = self.stack
         volume, _ = self.bound()
-        s.custos("provider", "set", "root", "--days-without-node", 7)
+        self.set_provider("--days-without-node", 7)
         self.opens(volume)
         s.stop("n1")
         self.assertIn("from the TPM", self.opens(volume))
@@ -462,7 +468,7 @@ class RootDisk(Site):
 
         s.start_node("n1")
         self.start_system()
-        s.custos("provider", "set", "root", "--days-without-node", 30)
+        self.set_provider("--days-without-node", 30)
         self.good(self.command("refresh-root"))
         self.assertEqual(self.reported("key.opened-without-node"), 2)
         s.stop("n1")
@@ -484,7 +490,7 @@ class KeptKeys(Site):
         return self.command("get-key", "--ciphertext", self.folder / "data.ckek", "--format", "hex", *options)
 
     def kept(self):
-        self.stack.custos("provider", "set", "root", "--claim", "none", "--days-without-node", 7)
+        self.set_provider("--days-without-node", 7)
         before = self.stack.log_of(HOST).count("host.key_kept")
         key = self.good(self.key("--create", "--provider", "root")).stdout
         self.good(self.key())
@@ -498,7 +504,6 @@ class KeptKeys(Site):
         self.start_system("failed")
 
     def test_no_key_is_kept_by_default(self):
-        self.stack.custos("provider", "set", "root", "--claim", "none")
         self.good(self.key("--create", "--provider", "root"))
         self.good(self.key())
         self.power_cut()

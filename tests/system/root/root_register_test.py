@@ -31,12 +31,12 @@ class RootRegister(HeaderSite):
         self.start_system()
 
     def test_a_lost_token_comes_back(self):
-        self.provider("--claim", "phase=initramfs")
         other, _ = self.bound()
         volume, recovery_key = self.bound()
         file = self.folder / "root.ckek"
         self.stack.custos("key", "recover", self.key_id(volume), "--out", file)
-        self.assertIn("not overwritten", self.restore(volume, file).stderr)
+        self.refused(self.restore(volume, file), 0, "has this key already")
+        self.refused(self.restore(other, file), 73, "not overwritten")
         token = volume.token()
         other.remove_tokens("custos")
         self.refused(self.restore(other, file), BAD_DATA, "do not belong to the volume")
@@ -44,7 +44,8 @@ class RootRegister(HeaderSite):
         alone.write_bytes(file.read_bytes())
         self.refused(self.restore(other, alone), BAD_DATA, "alone.ckek.context is missing")
         self.assertIsNone(other.token())
-        self.good(self.command("unbind-root", f"UUID={other.uuid}", f"--volumes-dir={self.volumes}"))
+        self.good(self.command("unbind-root", f"UUID={other.uuid}", f"--volumes-dir={self.volumes}",
+                               "--yes"))
 
         volume.remove_tokens("custos")
         self.good(self.restore(volume, file))
@@ -59,24 +60,24 @@ class RootRegister(HeaderSite):
         self.assertTrue(volume.opens_with(recovery_key))
 
     def test_a_revocation_drops_the_key_that_the_tpm_keeps(self):
-        self.provider("--claim", "phase=initramfs", "--days-without-node", 7)
+        self.provider("--days-without-node", 7)
         volume, _ = self.bound()
         self.boots(volume)
         self.assertIn("kept", volume.token())
-        self.stack.custos("key", "revoke", self.key_id(volume))
+        self.stack.custos("key", "revoke", self.key_id(volume), "--yes")
         self.assertIn("no longer kept", self.command("refresh-root").stderr)
         self.assertNotIn("kept", volume.token())
         self.reboot()
         self.refused(self.command("unlock-root"), DENIED, "is revoked")
 
     def test_a_retired_primary_key_drops_the_key_that_the_tpm_keeps(self):
-        self.provider("--claim", "phase=initramfs", "--days-without-node", 7)
+        self.provider("--days-without-node", 7)
         volume, _ = self.bound()
         self.boots(volume)
         [entry] = self.stack.custos_json("key", "list", "--search", volume.uuid)
         self.stack.custos("provider", "rotate", "root")
         confirm_primary_key(self.stack, "root")
-        self.stack.custos("provider", "retire", "root", "--key", entry["primary_key"], "--force")
+        self.stack.custos("provider", "retire", "root", "--key", entry["primary_key"], "--force", "--yes")
         self.assertIn("no longer kept", self.command("refresh-root").stderr)
         self.assertNotIn("kept", volume.token())
 

@@ -45,13 +45,6 @@ bool nodes_know_unmarked_initrd(const host::agent_address& agent) {
 
 } // namespace
 
-void warn_of_missing_phase(const std::string& provider) {
-  say("warning: the provider " + provider +
-      " also gives this key to the running system, and so to any system that is put in place of "
-      "the root file system. Use a provider for root disks only, and run `custos provider set " +
-      text::shell_word(provider) + " --claim phase=initramfs`");
-}
-
 void warn_of_ambiguous_root() {
   const auto named = root_argument();
   for (const char* const prefix : {"UUID=", "LABEL=", "/dev/disk/by-uuid/", "/dev/disk/by-label/"})

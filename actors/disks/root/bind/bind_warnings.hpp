@@ -9,9 +9,6 @@
 
 namespace custos::root {
 
-/// Warns that the provider opens its keys for the running system, too.
-void warn_of_missing_phase(const std::string& provider);
-
 /// Warns if the kernel's arguments name the root file system by a UUID or label.
 void warn_of_ambiguous_root();
 

@@ -19,20 +19,22 @@ namespace {
 constexpr std::size_t replacement_room_bytes = 600;
 constexpr std::size_t recipient_name_bytes_max = 256;
 
+result<std::string> recipient_name_in(const std::string& sealed) {
+  CUSTOS_TRY(const auto text, crypto::from_base64url(sealed.substr(0, sealed.find('.'))));
+  CUSTOS_TRY(auto header, json::parse_object(as_text(text)));
+  return header.string("kid", recipient_name_bytes_max);
+}
+
 /// Fails if the current key is sealed to another recipient. Then the settings are older than the
 /// binding, and the private key of their recipient may be lost.
 result<void> check_same_recipient(const bound_volume& v, const crypto::key& recipient) {
-  const auto& sealed = v.token.recovery.sealed;
-  CUSTOS_TRY(const auto text, crypto::from_base64url(sealed.substr(0, sealed.find('.'))));
-  CUSTOS_TRY(auto header, json::parse_object(as_text(text)));
-  CUSTOS_TRY(const auto current, header.string("kid", recipient_name_bytes_max));
-  CUSTOS_TRY(const auto known, jose::thumbprint(recipient));
-  if (current == known)
+  if (is_sealed_to(v.token.recovery.sealed, recipient))
     return {};
-  return make_error(errc::forbidden,
-                    v.volume.device() +
-                        ": the recovery key that was shown is not replaced, because the settings "
-                        "name another recipient. Bind the volume again, and make a new initramfs");
+  return make_error(
+      errc::forbidden,
+      v.volume.device() +
+          ": the recovery key that was shown is not replaced, because the settings "
+          "name another recipient. Bind the volume with --replace, and make a new initramfs");
 }
 
 /// Adds a key slot with a new sealed key, and then makes it the recovery key in one write.
@@ -128,6 +130,12 @@ result<void> seal_recovery_key(host::recovery_slot& slot, const crypto::key& rec
              jose::encrypt_ecdh_es_a256kw(recipient, name, recovery_key.reveal_secret()));
   slot.shown = false;
   return {};
+}
+
+bool is_sealed_to(const std::string& sealed, const crypto::key& recipient) {
+  const auto current = recipient_name_in(sealed);
+  const auto known = jose::thumbprint(recipient);
+  return current && known && *current == *known;
 }
 
 result<void> replace_recovery_key(bound_volume& v, const crypto::secret_bytes& key,

@@ -13,6 +13,9 @@ result<crypto::key> read_recipient(const std::string& file);
 result<void> seal_recovery_key(host::recovery_slot& slot, const crypto::key& recipient,
                                const crypto::secret_bytes& recovery_key);
 
+/// Returns whether a sealed recovery key names this recipient. It is false if it cannot be read.
+bool is_sealed_to(const std::string& sealed, const crypto::key& recipient);
+
 /// Replaces the recovery key if it was shown. That key opens the volume until the new one is
 /// stored. `key` is the one from Custos. Changes to `v` that were not saved are discarded. The
 /// recipient is that of the settings: whoever has the disk could name their own in its header.

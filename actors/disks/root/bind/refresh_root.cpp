@@ -5,7 +5,6 @@
 #include "actors/disks/root/check/stale_initramfs.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/process/exit_codes.hpp"
-#include "messages/checks.hpp"
 #include "messages/protocol/gateway/key_wire.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
 
@@ -83,17 +82,14 @@ result<void> follow_rekey(check_request& request, bound_volume& v, std::int64_t 
     return {};
   // This shows the register that the rewrapped ciphertext is stored.
   CUSTOS_CHECK(ask_node(request, v));
-  const auto old_key = ask_key_if_allowed(request.agent, v.token);
-  // Only the initramfs can seal a root volume's new key in the TPM.
-  if (v.token.kept || (!old_key && old_key.failure().check == checks::gate_phase)) {
+  if (request.in.is_root()) {
     say(v.volume.device() + ": its key from before the rekey is replaced at the next boot");
     return {};
   }
-  if (!old_key)
-    return old_key.failure();
+  CUSTOS_TRY(const auto old_key, ask_key(request.agent, v.token));
   CUSTOS_TRY(const auto next,
              make_key(request.agent, v.token.provider, v.volume.uuid(), v.token.kind));
-  return replace_slot_key(v, *old_key, next, rekey);
+  return replace_slot_key(v, old_key, next, rekey);
 }
 
 result<void> refresh_volume(check_request& request, const std::string& uuid,
@@ -122,13 +118,12 @@ result<void> refresh_volume(check_request& request, const std::string& uuid,
     CUSTOS_CHECK(ask_node(request, v));
   if (!v.token.recovery.shown)
     return {};
-  const auto key = ask_key_if_allowed(request.agent, v.token);
-  if (key)
-    return replace_recovery_key(v, *key, recipient);
-  if (key.failure().check != checks::gate_phase)
-    return key.failure();
-  say(v.volume.device() + ": the recovery key that was shown is replaced at the next boot");
-  return {};
+  if (request.in.is_root()) {
+    say(v.volume.device() + ": the recovery key that was shown is replaced at the next boot");
+    return {};
+  }
+  CUSTOS_TRY(const auto key, ask_key(request.agent, v.token));
+  return replace_recovery_key(v, key, recipient);
 }
 
 } // namespace

@@ -1,9 +1,9 @@
 #include "actors/disks/root/own_slots.hpp"
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "adapters/process/exit_codes.hpp"
-#include "messages/checks.hpp"
 
 #include <algorithm>
+#include <optional>
 
 namespace custos::root {
 
@@ -23,12 +23,15 @@ std::vector<int> possible_custos_slots(const luks::volume& volume) {
   return recorded.empty() ? quick : recorded;
 }
 
-/// Tests the slots if the provider releases the key to the running system.
+/// Tests the slots of a data volume. Only the initramfs gets the key of a root volume.
 result<int> find_restored_key_slot(const host::agent_address& agent, bound_volume& v, int given) {
   auto slots = given < 0 ? possible_custos_slots(v.volume) : std::vector<int>{given};
-  const auto key = ask_key_if_allowed(agent, v.token);
-  if (!key && key.failure().check != checks::gate_phase)
-    return key.failure();
+  std::optional<crypto::secret_bytes> key;
+  if (v.token.kind == host::volume_kind::root) {
+    CUSTOS_CHECK(test_root_key(agent, v.token));
+  } else {
+    CUSTOS_TRY(key, ask_key(agent, v.token));
+  }
   std::erase_if(slots, [&](int slot) {
     return !v.volume.slot(slot) || slot == recorded_recovery_slot(v.volume) ||
            (key && !v.volume.test(slot, *key));
@@ -44,9 +47,24 @@ result<int> find_restored_key_slot(const host::agent_address& agent, bound_volum
                        "hold it. Name the one that `bind-root` printed; see `cryptsetup luksDump`");
   v.token.is_untested = !key;
   if (!key)
-    say("the provider releases this key only to the initramfs, so it was not tested. Have a "
+    say("only the initramfs gets this key, so it was not tested. Have a "
         "passphrase ready at the next boot, or run `custos-host bind-root`, which tests a new key");
   return slots.front();
+}
+
+/// Returns whether the token has this key already. A rewrap may have changed its ciphertext.
+bool is_restored(const host::agent_address& agent, const luks::volume& volume,
+                 host::root_token token, const host::ciphertext_file& file, int slot) {
+  if (file.context != token.key.context || (slot >= 0 && slot != token.slot))
+    return false;
+  if (file.ciphertext == token.key.ciphertext)
+    return true;
+  if (token.kind == host::volume_kind::root || !ask_key(agent, token))
+    return false;
+  token.provider = file.provider;
+  token.key.ciphertext = file.ciphertext;
+  const auto key = ask_key(agent, token);
+  return key && volume.test(token.slot, *key);
 }
 
 /// Without a record, returns a free number, so that the checks report a missing recovery key.
@@ -70,6 +88,11 @@ result<int> restore_token(const host::agent_address& agent, const folders& in,
   CUSTOS_TRY(const auto settings, load_settings(in));
   CUSTOS_TRY(auto volume, luks::volume::open(o.device));
   CUSTOS_CHECK(check_kind(volume, in.kind));
+  if (const auto token = read_token(volume);
+      token && *token && is_restored(agent, volume, **token, file, o.key_slot)) {
+    say("the token of " + o.device + " has this key already");
+    return runtime::exit_ok;
+  }
   if (volume.token(host::token_type_of(in.kind)))
     return make_error(errc::already_exists, o.device + " has its token, which is not overwritten");
   const auto uuid = volume.uuid();
@@ -103,7 +126,7 @@ result<int> restore_token(const host::agent_address& agent, const folders& in,
   if (!known->second.recipient.empty() || !recorded_recovery_slot(v.volume))
     say("warning: the header no longer has what Custos knew about the recovery key. Run "
         "`custos-host " +
-        bind_command(in.kind) + "` again to get a new one");
+        bind_command(in.kind) + " --replace` to get a new one");
   return runtime::exit_ok;
 }
 

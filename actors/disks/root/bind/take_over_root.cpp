@@ -25,23 +25,20 @@ bool was_opened_by_custos(const folders& in, const std::string& uuid) {
 
 result<int> take_over_root(const host::agent_address& agent, const folders& in,
                            const bind_options& o) {
-  CUSTOS_TRY(const auto chosen, with_earlier_choices(in, o));
-  CUSTOS_TRY(const auto settings, load_settings(in));
   CUSTOS_TRY(const auto before, luks::volume::open(o.device));
   CUSTOS_TRY(const auto token, read_token(before));
-  const bool is_bound = token && settings.volumes.contains(before.uuid()) &&
-                        token->provider == chosen.provider && !token->is_untested &&
-                        has_key_slot(before, *token) &&
-                        recovery_state_of(before, *token) == recovery_state::tested;
-  CUSTOS_TRY(const auto keys, volumes::bind_with_clevis(agent, in, o, before, is_bound));
-  if (!is_bound || !was_opened_by_custos(in, before.uuid())) {
+  const bool has_booted = token && !o.replaces && was_opened_by_custos(in, before.uuid());
+  CUSTOS_TRY(const auto keys, volumes::bind_with_clevis(agent, in, o, before, has_booted));
+  CUSTOS_TRY(const auto lock, lock_settings(in));
+  CUSTOS_TRY(auto v, open_bound(o.device));
+  if (v.volume.token_numbers(volumes::clevis_token_type).empty())
+    return runtime::exit_ok;
+  if (!token || !has_booted || v.token.slot != token->slot) {
     say("warning: Clevis can still unlock " + o.device +
         " without attestation. Its key slots stay until Custos has opened the volume at a boot. "
         "Reboot with the new initramfs, and run this command again");
     return runtime::exit_ok;
   }
-  CUSTOS_TRY(const auto lock, lock_settings(in));
-  CUSTOS_TRY(auto v, open_bound(o.device));
   return volumes::remove_clevis(v.volume, keys);
 }
 

@@ -6,6 +6,7 @@
 #include "actors/disks/root/bind/volume_key.hpp"
 #include "actors/disks/root/earlier/unrecorded_slot.hpp"
 #include "actors/disks/root/own_slots.hpp"
+#include "adapters/process/consent.hpp"
 #include "adapters/process/exit_codes.hpp"
 #include "adapters/text/strings.hpp"
 
@@ -51,51 +52,51 @@ result<void> remove_from_settings(const folders& in, boot_settings& settings,
   return settings.volumes.erase(uuid) != 0 ? save_settings(in, settings) : result<void>();
 }
 
-/// Returns true for a data volume without a passphrase, as after a takeover from Clevis. A script
-/// may have discarded its recovery key.
-bool depends_on_recovery_key(const luks::volume& volume, const host::root_token& token) {
-  return token.kind == host::volume_kind::data && volume.slot(token.slot) &&
-         std::ranges::all_of(volume.slots(), [&token](const luks::key_slot& slot) {
-           return slot.number == token.slot || slot.number == token.recovery.slot;
-         });
+/// Returns true for UUID=..., and for an operand that has the form of a UUID.
+bool names_a_uuid(const std::string& name) {
+  constexpr std::size_t uuid_text_bytes = 36;
+  return name.starts_with("UUID=") ||
+         (name.size() == uuid_text_bytes &&
+          name.find_first_not_of("0123456789abcdefABCDEF-") == std::string::npos);
 }
 
-/// Returns true if the UUID of a data volume leads to another device that is bound too, because one
-/// is a snapshot or a copy of the other. Both share one entry in the settings.
-bool has_bound_twin(const folders& in, const luks::volume& volume) {
-  const auto link = in.volumes + "/" + volume.uuid();
-  std::error_code absent;
-  if (in.is_root() || std::filesystem::canonical(link, absent) ==
-                          std::filesystem::canonical(volume.device(), absent))
-    return false;
-  const auto twin = luks::volume::open(link);
-  return twin && twin->token(host::token_type_of(in.kind));
+bool names_a_key(const unbind_options& o) {
+  return !o.password_file.empty() || !o.key_file.empty();
 }
 
-/// Returns a slot that opens the volume without Custos, or nullopt if none has been tested.
-result<std::optional<tested_slot>> find_way_in(const luks::volume& volume,
-                                               const std::optional<host::root_token>& token,
-                                               const unbind_options& o) {
-  const bool has_passphrase = !o.password_file.empty() || !o.key_file.empty();
-  if (!has_passphrase && token && depends_on_recovery_key(volume, *token)) {
-    const auto problem = "only the recovery key would still open " + volume.device();
+/// Returns a slot that opens the volume without Custos. A user who shows its key loses nothing, and
+/// can bind the volume again; anyone else must consent. A recovery key counts only if it is shown,
+/// because a script may have discarded it.
+result<tested_slot> find_way_in(const luks::volume& volume,
+                                const std::optional<host::root_token>& token,
+                                const unbind_options& o) {
+  if (!names_a_key(o)) {
+    if (auto tested = tested_passphrase_slot(volume)) {
+      CUSTOS_CHECK(runtime::require_consent(
+          o.yes, "Custos will no longer open " + volume.device() +
+                     ", so you will need a passphrase or the recovery key"));
+      return *std::move(tested);
+    }
+    const bool has_recovery = token && recovery_state_of(volume, *token) == recovery_state::tested;
+    const auto problem = (has_recovery ? "only the recovery key is known to open "
+                                       : "no other key is known to open ") +
+                         volume.device();
     if (::isatty(STDIN_FILENO) != 1)
-      return make_error(errc::forbidden, problem + ". Give that key with --password-file");
-    say(problem + ". Type it to continue");
-  } else if (!has_passphrase) {
-    if (token && recovery_state_of(volume, *token) == recovery_state::tested)
-      return still_tested(volume, token->recovery.slot);
-    if (auto tested = tested_passphrase_slot(volume); tested || ::isatty(STDIN_FILENO) != 1)
-      return tested;
-    say("no other key of the volume is known to work. Type a passphrase that you keep");
+      return make_error(errc::forbidden, problem + ". Nothing has changed. Give a key that you "
+                                                   "keep with --password-file or --key-file");
+    say(problem + ". To continue, type a key that you keep");
   }
   CUSTOS_TRY(const auto password, read_passphrase(o.password_file, o.key_file, volume.device()));
   CUSTOS_TRY(const auto opened, volume.unlock(password));
   if (token && opened.slot.number == token->slot && own_slot(volume, token->slot))
     return make_error(errc::forbidden, volume.device() + ": this is the key that would be removed. "
                                                          "Give another passphrase");
-  CUSTOS_TRY(auto tested, as_tested(volume, opened.slot.number));
-  return std::optional(std::move(tested));
+  return as_tested(volume, opened.slot.number);
+}
+
+result<void> agree_to_forget(const unbind_options& o, const std::string& uuid) {
+  return runtime::require_consent(o.yes, "this host will no longer open the volume " + uuid +
+                                             ", even if its key comes back");
 }
 
 /// Returns true unless the key from Custos is certain to open nothing.
@@ -107,9 +108,8 @@ bool may_open(const luks::volume& volume, const host::root_token& token) {
 result<void> check_unbindable(const luks::volume& volume, const host::root_token& token,
                               const unbind_options& o) {
   const auto state = recovery_state_of(volume, token);
-  const bool has_passphrase = !o.password_file.empty() || !o.key_file.empty();
   if (!token.recovery.sealed.empty() && !token.recovery.shown &&
-      (state == recovery_state::tested || (state == recovery_state::unverified && !has_passphrase)))
+      (state == recovery_state::tested || (state == recovery_state::unverified && !names_a_key(o))))
     return make_error(errc::forbidden,
                       volume.device() +
                           ": its sealed recovery key would be lost, and may be the only key. "
@@ -146,35 +146,33 @@ result<int> unbind_volume(const host::agent_address& agent, const folders& in,
   CUSTOS_CHECK(check_kind(volume, in.kind));
   CUSTOS_TRY(const auto token, read_token(volume));
   const bool has_record = volume.token(luks::slots_token_type).has_value();
-  if (!token && !has_record && !settings.volumes.contains(volume.uuid()))
-    return make_error(errc::not_found, device + " is not bound: `custos-host " +
-                                           bind_command(in.kind) + "` does that");
+  const bool is_listed = settings.volumes.contains(volume.uuid());
+  if (!token && !has_record && !is_listed) {
+    say(device + " is not bound, so there is nothing to remove");
+    return runtime::exit_ok;
+  }
   if (token)
     CUSTOS_CHECK(check_unbindable(volume, *token, o));
-  std::optional<tested_slot> way_in;
-  if (token || has_record) {
+  auto way_in = tested_passphrase_slot(volume);
+  if (names_a_key(o) || (token ? may_open(volume, *token) : has_record)) {
     CUSTOS_TRY(way_in, find_way_in(volume, token, o));
+  } else if (is_listed) {
+    CUSTOS_CHECK(agree_to_forget(o, volume.uuid()));
   }
   const bool has_twin = has_bound_twin(in, volume);
   if (has_twin)
     say("another device with the UUID " + volume.uuid() + " stays bound");
   else
     CUSTOS_CHECK(remove_from_settings(in, settings, volume.uuid()));
-  if (!way_in && (token ? may_open(volume, *token) : has_record)) {
-    say(std::string("warning: ") + (in.is_root() ? "a new initramfs" : "the plug-in") +
-        " will not open " + device +
-        ", but the key from Custos stays in its header, because no other key of the volume has "
-        "been "
-        "tested. To remove it, run this command again with --password-file or --key-file");
-    print_unbind_next_step(in);
-    return runtime::exit_failure;
-  }
   if (token)
     try_to_claim_key_slot(agent, volume, *token);
   const bool has_recovery = token && recovery_state_of(volume, *token) != recovery_state::missing;
   CUSTOS_CHECK(remove_binding(volume, token, way_in));
-  say(device + " is no longer bound. Its passphrases " +
-      (has_recovery ? "and its recovery key " : "") + "still open it");
+  const bool has_passphrase = volume.slots().size() > (has_recovery ? 1U : 0U);
+  say(device + " is no longer bound. " +
+      (!has_passphrase ? "Only its recovery key still opens it"
+       : has_recovery  ? "Its passphrases and its recovery key still open it"
+                       : "Its passphrases still open it"));
   if (token)
     warn_of_unproven_slot(volume, token->slot, "the key from Custos");
   if (token && !has_twin)
@@ -191,12 +189,17 @@ result<int> unbind(const host::agent_address& agent, const folders& in, const un
   const auto target = find_unbind_target(in, settings, o.device);
   auto volume = luks::volume::open(target.device);
   if (!target.listed_uuid.empty() && (!volume || volume->uuid() != target.listed_uuid)) {
+    CUSTOS_CHECK(agree_to_forget(o, target.listed_uuid));
     CUSTOS_CHECK(remove_from_settings(in, settings, target.listed_uuid));
     say(volume ? target.device + " now has the UUID " + volume->uuid() : volume.failure().message);
     say(target.listed_uuid + " is no longer bound, and no header was changed. If its disk comes "
                              "back, run this command again to remove the key from its header");
     report_volume_keys(agent, in);
     print_unbind_next_step(in);
+    return runtime::exit_ok;
+  }
+  if (!volume && volume.failure().code == errc::not_found && names_a_uuid(o.device)) {
+    say(o.device + " is not bound, so there is nothing to remove");
     return runtime::exit_ok;
   }
   auto done = volume ? unbind_volume(agent, in, settings, *volume, o) : volume.failure();

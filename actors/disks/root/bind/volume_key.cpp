@@ -4,7 +4,6 @@
 #include "actors/disks/root/own_slots.hpp"
 #include "actors/host/keys/key_traits.hpp"
 #include "adapters/crypto/crypto.hpp"
-#include "messages/checks.hpp"
 #include "messages/protocol/host_report.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
 
@@ -84,12 +83,13 @@ result<new_key> make_key(const host::agent_address& agent, const std::string& pr
                                             {"keep", false}}));
   CUSTOS_TRY(out.token.key.ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(out.key, host::key_of(answer));
-  const auto again = ask_key_if_allowed(agent, out.token);
-  if (!again && (kind == host::volume_kind::data || again.failure().check != checks::gate_phase))
-    return again.failure();
-  if (again && !crypto::equal(again->reveal_secret(), out.key.reveal_secret()))
+  if (kind == host::volume_kind::root) {
+    CUSTOS_CHECK(test_root_key(agent, out.token));
+    return out;
+  }
+  CUSTOS_TRY(const auto again, ask_key(agent, out.token));
+  if (!crypto::equal(again.reveal_secret(), out.key.reveal_secret()))
     return make_error(errc::crypto_failure, "the new key's ciphertext opens to another key");
-  out.opens_in_system = again.ok();
   return out;
 }
 

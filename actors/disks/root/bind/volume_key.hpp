@@ -11,10 +11,9 @@ inline constexpr unsigned root_key_bytes = 64;
 struct new_key {
   host::root_token token;
   crypto::secret_bytes key;
-  bool opens_in_system = false;
 };
 
-/// Returns a new key whose ciphertext was seen to open, as far as the running system may see that.
+/// Returns a new key whose ciphertext a node has opened.
 result<new_key> make_key(const host::agent_address& agent, const std::string& provider,
                          const std::string& uuid, host::volume_kind kind);
 

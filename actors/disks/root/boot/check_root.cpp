@@ -98,20 +98,6 @@ std::optional<std::string> bound_uuid(const boot_settings& settings, const luks_
   return std::nullopt;
 }
 
-/// Returns the path of a device that fstab names by its path, or by a tag such as UUID=.
-std::string fstab_device_path(std::string name) {
-  constexpr auto folders_by_tag =
-      std::to_array<std::pair<std::string_view, const char*>>({{"UUID=", "uuid"},
-                                                               {"LABEL=", "label"},
-                                                               {"PARTUUID=", "partuuid"},
-                                                               {"PARTLABEL=", "partlabel"}});
-  std::erase(name, '"');
-  for (const auto& [tag, folder] : folders_by_tag)
-    if (name.starts_with(tag))
-      return std::string("/dev/disk/by-") + folder + "/" + name.substr(tag.size());
-  return name;
-}
-
 /// Returns /, /usr, and the local mounts and swap devices that fstab does not mark as optional.
 /// Swap that is named by a mapping in `plan` is left out, because the initramfs reserves that name.
 std::set<std::string> essential_paths(const std::string& root_dir, const boot_plan& plan) {
@@ -134,7 +120,7 @@ std::set<std::string> essential_paths(const std::string& root_dir, const boot_pl
     if (remote || optional)
       continue;
     if (type == "swap" && !reserved)
-      paths.insert(fstab_device_path(entry->mnt_fsname));
+      paths.insert(device_path_of(entry->mnt_fsname));
     else if (entry->mnt_dir[0] == '/')
       paths.insert(root_dir + entry->mnt_dir);
   }

@@ -3,6 +3,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/files/descriptor.hpp"
 
+#include <array>
 #include <cerrno>
 #include <charconv>
 #include <cstdint>
@@ -17,6 +18,7 @@
 #include <sys/sysmacros.h>
 #include <system_error>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 namespace custos::root {
@@ -188,6 +190,19 @@ needed_mappings(const std::string& path, const std::function<bool(const luks_map
     return groups_below({device_numbered(node.st_rdev)}, false, accept, 0);
   const auto devices = devices_of_folder(path);
   return devices ? groups_below(*devices, false, accept, 0) : mapping_groups();
+}
+
+std::string device_path_of(std::string name) {
+  constexpr auto folders_by_tag =
+      std::to_array<std::pair<std::string_view, const char*>>({{"UUID=", "uuid"},
+                                                               {"LABEL=", "label"},
+                                                               {"PARTUUID=", "partuuid"},
+                                                               {"PARTLABEL=", "partlabel"}});
+  std::erase(name, '"');
+  for (const auto& [tag, folder] : folders_by_tag)
+    if (name.starts_with(tag))
+      return std::string("/dev/disk/by-") + folder + "/" + name.substr(tag.size());
+  return name;
 }
 
 std::vector<luks_mapping> open_mappings() {

@@ -30,6 +30,9 @@ result<void> require_device_on(const std::string& device,
 std::vector<std::vector<luks_mapping>>
 needed_mappings(const std::string& path, const std::function<bool(const luks_mapping&)>& accept);
 
+/// Returns the path of a device that is named by its path, or by a tag such as UUID=.
+std::string device_path_of(std::string name);
+
 /// Returns all LUKS2 mappings that are open.
 std::vector<luks_mapping> open_mappings();
 

@@ -43,6 +43,7 @@ void check_root_volumes(const check_request& request, const boot_settings& setti
     check_system_mounts(*image, settings, out.findings);
     out.findings.push_back(check_boot_network(*image, request.in, is_running_boot));
     check_firmware_inputs(*image, out.findings);
+    check_resume(*image, settings, out.findings);
   }
   check_missing_volumes(image, request.in, settings, out.findings);
   check_bound_volumes(request, settings, identity, out.findings);

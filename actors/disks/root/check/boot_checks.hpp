@@ -63,6 +63,9 @@ boot_finding check_boot_network(const next_initramfs& image, const folders& in,
 /// Checks that systemd will not obey the firmware's credentials or the EFI variable SystemdOptions,
 /// and warns if this machine has such inputs. No finding is worse than a warning.
 void check_firmware_inputs(const next_initramfs& image, boot_findings& out);
+/// Reports what becomes of a hibernated system, if the boot has a device to resume from. No finding
+/// is worse than a warning.
+void check_resume(const next_initramfs& image, const boot_settings& settings, boot_findings& out);
 /// Checks that all bound volumes exist.
 void check_missing_volumes(const result<next_initramfs>& image, const folders& in,
                            const boot_settings& settings, boot_findings& out);
@@ -70,9 +73,12 @@ void check_missing_volumes(const result<next_initramfs>& image, const folders& i
 /// answers.
 void check_bound_volumes(const check_request& request, const boot_settings& settings,
                          const result<host_identity>& identity, boot_findings& out);
-/// Returns a finding unless the provider's rules give the key to this host when it is needed.
+/// Returns a finding unless the provider's rules give the key to this host exactly when it is
+/// needed.
 std::optional<boot_finding> check_key_rules(const check_request& request, const bound_volume& v,
                                             const std::string& host);
+/// Checks that the slot of the recovery key is intact.
+boot_finding check_recovery_key(const bound_volume& v);
 /// Checks the data volumes that crypttab opens at boot.
 void check_data_volumes(const check_request& request, const boot_settings& data,
                         boot_findings& out);

@@ -65,6 +65,9 @@ void check_data_volumes(const check_request& request, const boot_settings& data,
     if (use == boot_use::optional)
       found.result = std::min(found.result, check_result::warning);
     out.push_back(std::move(found));
+    if (v)
+      if (auto recovery = check_recovery_key(*v); recovery.result != check_result::ok)
+        out.push_back(std::move(recovery));
     if (v && request.thorough)
       std::ranges::move(other_ways_in(*v, request.crypttab), std::back_inserter(out));
   }

@@ -7,8 +7,6 @@
 #include "actors/disks/root/own_slots.hpp"
 #include "actors/host/agent/short_certificate.hpp"
 #include "adapters/text/shell_word.hpp"
-#include "messages/checks.hpp"
-#include "messages/protocol/gateway/key_wire.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -85,20 +83,6 @@ public:
     return std::nullopt;
   }
 
-  /// Asks a node to rewrap the ciphertext, and discards the new one.
-  [[nodiscard]] result<void> ask_node() const {
-    auto item = v_.token.key;
-    item.events.clear(); // refresh-root reports them, once.
-    auto question = gateway::json_of(item);
-    question["op"] = "rewrap-key";
-    question["provider"] = v_.token.provider;
-    CUSTOS_TRY(auto answer, host::ask_agent(request_.agent, question));
-    CUSTOS_TRY(const auto not_opened, answer.optional_string("not_opened", not_opened_bytes_max));
-    if (not_opened)
-      return make_error(errc::crypto_failure, *not_opened);
-    return {};
-  }
-
   [[nodiscard]] boot_finding refused(const error& why, const std::string& host) const {
     return failed("the node does not give the key of " + name_ + ": " + why.message,
                   "An administrator finds the reason with `custos provider why " +
@@ -113,44 +97,17 @@ public:
                   "`custos host list` shows why");
   }
 
-  /// Tests the key if the provider gives it to the running system.
+  /// Call it after a node has opened the ciphertext. Only the initramfs can try the key itself.
   [[nodiscard]] boot_finding key(const std::string& host) const {
-    boot_finding untested{"key", check_result::ok,
-                          name_ + " has its key slot, and a server would release its key"};
-    if (auto problem = check_key_rules(request_, v_, host))
-      return *std::move(problem);
+    const auto rules = check_key_rules(request_, v_, host);
+    if (rules && rules->result != check_result::warning)
+      return *rules;
     if (v_.token.is_untested)
-      untested = {"key", check_result::unknown,
-                  "the restored key of " + name_ + " has not opened it yet",
-                  bind_again_ + ", or have the recovery key ready at the next boot"};
-    if (!request_.thorough)
-      return untested;
-    const auto secret = ask_key_if_allowed(request_.agent, v_.token);
-    if (!secret)
-      return secret.failure().check == checks::gate_phase ? untested
-                                                          : refused(secret.failure(), host);
-    const auto volume_key = v_.volume.volume_key(*secret, v_.token.slot);
-    if (!volume_key || fingerprint_of(*volume_key) != known_.fingerprint)
-      return failed("the key from the node does not open " + name_ + " as it was bound",
-                    bind_again_);
-    return {"key", check_result::warning,
-            "the key from the node opens " + name_ +
-                ", but the provider gives it to the running system",
-            "Run `custos provider set " + text::shell_word(v_.token.provider) +
-                " --claim phase=initramfs`"};
-  }
-
-  [[nodiscard]] boot_finding recovery_key() const {
-    const auto state = recovery_state_of(v_);
-    if (state == recovery_state::missing)
-      return {"recovery-key", check_result::unsafe, name_ + " no longer has its recovery key",
-              bind_again_};
-    if (state == recovery_state::unverified)
-      return {"recovery-key", check_result::warning,
-              name_ + " was bound by an earlier release, so its recovery key cannot be verified",
-              "Test the key with `cryptsetup open --test-passphrase " +
-                  text::shell_operand(v_.volume.device()) + "`, or bind the volume again"};
-    return {"recovery-key", check_result::ok, name_ + " has the recovery key that was tested"};
+      return {"key", check_result::unknown,
+              "the restored key of " + name_ + " has not opened it yet",
+              bind_again_ + ", or have the recovery key ready at the next boot"};
+    return rules.value_or(boot_finding{
+        "key", check_result::ok, name_ + " has its key slot, and a server would release its key"});
   }
 
 private:
@@ -214,6 +171,10 @@ std::optional<boot_finding> check_key_rules(const check_request& request, const 
                         "the provider's rules for " + name + " are unknown: " +
                             (own ? "it is not in the register" : own.failure().message),
                         "See `custos status`"};
+  if (own->keys.front().opens && v.token.kind == host::volume_kind::root &&
+      !own->keys.front().needs_initramfs)
+    return boot_finding{"key", check_result::warning, "the running system can still get " + name,
+                        "Upgrade all servers, make a new initramfs, and reboot"};
   if (own->keys.front().opens)
     return std::nullopt;
   return boot_finding{"key", check_result::failed, "the nodes refuse " + name + " at boot",
@@ -221,6 +182,21 @@ std::optional<boot_finding> check_key_rules(const check_request& request, const 
                           text::shell_operand(v.token.provider) + " " + text::shell_operand(host) +
                           "`, the provider's phase, and `custos key show " + own->keys.front().id +
                           "`"};
+}
+
+boot_finding check_recovery_key(const bound_volume& v) {
+  const auto name = "the volume " + v.volume.uuid();
+  const auto device = text::shell_operand(v.volume.device());
+  const auto state = recovery_state_of(v);
+  if (state == recovery_state::missing)
+    return {"recovery-key", check_result::unsafe, name + " no longer has its recovery key",
+            "Run `custos-host " + bind_command(v.token.kind) + " " + device + "`"};
+  if (state == recovery_state::unverified)
+    return {"recovery-key", check_result::warning,
+            name + " was bound by an earlier release, so its recovery key cannot be verified",
+            "Test the key with `cryptsetup open --test-passphrase " + device +
+                "`, or bind the volume with --replace"};
+  return {"recovery-key", check_result::ok, name + " has the recovery key that was tested"};
 }
 
 void check_missing_volumes(const result<next_initramfs>& image, const folders& in,
@@ -255,7 +231,8 @@ void check_bound_volumes(const check_request& request, const boot_settings& sett
       out.push_back(*std::move(problem));
     } else if (identity && !silence) {
       const auto earlier = request.answers.find(uuid);
-      const auto answer = earlier == request.answers.end() ? check.ask_node() : earlier->second;
+      const auto answer = earlier == request.answers.end() ? test_root_key(request.agent, v->token)
+                                                           : earlier->second;
       if (!answer && answer.failure().code == errc::unavailable && is_host_refused(request.agent)) {
         // The agent has no token, so this shows nothing about the nodes.
         out.push_back(check.host_refused());
@@ -267,7 +244,7 @@ void check_bound_volumes(const check_request& request, const boot_settings& sett
                              : check.refused(answer.failure(), settings.host));
       }
     }
-    out.push_back(check.recovery_key());
+    out.push_back(check_recovery_key(*v));
     if (request.thorough) // bind-root prints these itself.
       for (auto& problem : crypttab_problems(request.crypttab, v->volume))
         out.push_back({"volumes", check_result::warning, std::move(problem),

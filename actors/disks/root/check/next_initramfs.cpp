@@ -21,7 +21,8 @@ constexpr std::size_t initrd_bytes_max = std::size_t{1} << 30U;
 bool is_boot_configuration(std::string_view path) {
   constexpr auto patterns = std::to_array<std::string_view>(
       {"etc/custos/*", "etc/cmdline.d/*", "etc/crypttab", "cryptroot/crypttab", "conf/*",
-       "*.network", "init", "scripts/init-bottom/custos"});
+       "*.network", "init", "scripts/init-bottom/custos",
+       "usr/libexec/custos-initramfs/functions"});
   return std::ranges::any_of(patterns,
                              [path](auto one) { return text::matches_pattern(path, one); });
 }

@@ -6,9 +6,10 @@ namespace custos::root {
 
 void try_to_claim_key_slot(const host::agent_address& agent, luks::volume& volume,
                            const host::root_token& token) {
-  if (own_slot(volume, token.slot) || !volume.slot(token.slot))
+  if (token.kind == host::volume_kind::root || own_slot(volume, token.slot) ||
+      !volume.slot(token.slot))
     return;
-  const auto key = ask_key_if_allowed(agent, token);
+  const auto key = ask_key(agent, token);
   const auto claimed = key ? claim_slot(volume, token, token.slot, *key) : key.failure();
   if (!claimed)
     say("key slot " + std::to_string(token.slot) +

@@ -5,8 +5,7 @@
 
 namespace custos::root {
 
-/// Claims the slot of the provider's key, if the provider releases that key to the running system.
-/// Otherwise the slot remains unproven.
+/// Claims the slot of a data volume's key. That of a root volume is claimed at the next boot.
 void try_to_claim_key_slot(const host::agent_address& agent, luks::volume& volume,
                            const host::root_token& token);
 
