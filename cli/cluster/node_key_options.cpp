@@ -140,10 +140,6 @@ void note_key_file(const session& s, const std::string& data_dir,
            " cannot be written: " + written.failure().message);
 }
 
-void warn_of_key_file(const session& s, const cluster::node_key_choice& choice) {
-  note_key_file(s, runtime::machine_path("/var/lib/custos-node"), choice);
-}
-
 void add_node_key_commands(command_set& commands, CLI::App* group) {
   const auto [c, r] = commands.command(
       group, "rotate-node-key",

@@ -42,8 +42,6 @@ bool has_node_key_in_tpm(const std::string& data_dir);
 void note_key_file(const session& s, const std::string& data_dir,
                    const cluster::node_key_choice& choice);
 
-void warn_of_key_file(const session& s, const cluster::node_key_choice& choice);
-
 void add_node_key_commands(command_set& commands, CLI::App* group);
 
 } // namespace custos::cli

@@ -3,6 +3,7 @@
 #include "actors/audit/former_signers.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "cli/setup/server_login.hpp"
 #include "cli/warn.hpp"
 #include "messages/config_commands.hpp"
 
@@ -88,7 +89,7 @@ result<void> write_servers(const std::filesystem::path& folder, const std::strin
 
 result<void> write_identity(const std::filesystem::path& folder, const std::string& certificate,
                             const crypto::secret_bytes& key) {
-  CUSTOS_CHECK(files::replace_file(folder / "admin.key", key.reveal_secret(), 0600));
+  CUSTOS_CHECK(write_login_key(folder, certificate, key));
   return files::replace_file(folder / "admin.crt", as_bytes(certificate), 0644);
 }
 
