@@ -8,6 +8,7 @@ from disks import PASSPHRASE
 from machine import HERE, INITRAMFS_SECONDS_MAX
 from root_test import RootDisk
 
+from joined_site import named
 from stack import wait_for
 
 # The package of the running kernel would ask before it is removed.
@@ -49,7 +50,7 @@ class Approvals(RootDisk):
             return self.stack.custos_json("host", "verdict", "machine")["verdict"]["at"]
         first = judged_at()
         wait_for("the initramfs asks again beside its prompt", lambda: judged_at() > first, 600)
-        self.show(self.stack.custos("host", "approve", "machine"))
+        self.show(self.stack.custos("host", "approve", "machine", "--yes", *named(self.stack, "machine")))
 
     def run(self, given):
         self.packages, self.release = given.packages, given.release

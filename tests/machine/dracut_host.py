@@ -86,7 +86,7 @@ class DracutHost:
     def allow_arguments(self):
         """The image was exported from a boot without the kernel's arguments that this test adds."""
         self.test.stack.custos("image", "updates", "golden", "on", "--command-line",
-                               "root=UUID=* ro console=ttyS0 *quiet norandmaps mitigations=off")
+                               "root=UUID=* ro console=ttyS0 *quiet norandmaps mitigations=off", "--yes")
 
     def bind_other_volumes(self):
         self.test.say("those two volumes are bound")

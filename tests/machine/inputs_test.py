@@ -103,7 +103,7 @@ class Inputs(Boots):
         values.write_text(json.dumps({"sha256": {"14": "00" * 32}}))
         self.stack.custos("image", "export", "--event-log", log, "--pcr-values", values, "--pcrs", "14",
                           "--name", "any", "--out", image)
-        self.stack.custos("image", "import", image)
+        self.stack.custos("image", "import", image, "--unchecked-kernel")
 
     def make_initramfses(self, host):
         """Makes both kinds, and for each a control in which nothing is hidden."""

@@ -16,7 +16,7 @@ from dracut_host import DracutHost
 from machine import ASKS_FOR_PASSPHRASE, HERE, INITRAMFS_SECONDS_MAX, Machine
 
 from administrator import make_native_provider
-from manual_blocks import as_administrator, blocks_of
+from manual_blocks import blocks_of
 from ports import free_ports
 
 OTHER_KERNEL = """other=$(ls /lib/modules | grep -v "^$(uname -r)\\$")
@@ -31,6 +31,7 @@ echo $((($(cat /sys/class/block/vda2/start) + offset) * 512))
 AFTER_FIRST_BOOT = """mount -o remount,rw /
 mountpoint -q /boot || mount /boot
 """
+UNVERIFIED = "/dev/vda1"
 BLOCK_BYTES = 4096
 RESTARTS = "reboot: Restarting system"
 SHELL = r"\(initramfs\)|Entering emergency mode"
@@ -88,25 +89,27 @@ systemctl start outside@{s.coordinator_port}.service # On demand, it would start
         self.machine.run(f"custos-host join {s.custos('host', 'join-token').strip()}")
 
     def bind(self):
-        blocks = blocks_of("Open the root disk", "hosts/root-disks.md")
         if self.dracut:
             self.dracut.allow_arguments()
             self.dracut.bind_other_volumes()
-        if self.uses_dracut:
-            blocks = [block for block in blocks if block[0] == "your machine"]
-            blocks += blocks_of("With dracut", "hosts/root-disks.md")
+        if not self.uses_dracut:
+            self.machine.run(f"echo RESUME={UNVERIFIED} >/etc/initramfs-tools/conf.d/resume")
         self.say("the commands of the manual")
-        for place, commands in blocks:
+        for _, commands in blocks_of("With dracut" if self.uses_dracut else "Open the root disk",
+                                     "hosts/root-disks.md"):
             self.show(commands)
-            if place == "your machine":
-                as_administrator(self.stack, commands)
-                continue
             shown = self.machine.run_at_terminal(commands, "Password of /dev/vda2: ", PASSPHRASE)
             self.show("\n".join(line for line in shown.splitlines() if "custos-host:" in line))
             self.expect("the initramfs will check root and /usr", "not entirely on" not in shown, shown)
             self.recovery_key = re.search(r"(?m)^([a-v]{8}-){7}[a-v]{8}$", shown)[0]
         if self.dracut:
             self.dracut.share_recovery_key()
+        again = self.machine.run("custos-host bind-root /dev/vda2", check=False)
+        self.expect("binding again prints no new key", (again.returncode, again.stdout) == (0, ""), again)
+        removal = self.machine.run("apt-get remove --yes custos-host-initramfs 2>&1", check=False)
+        self.expect("the package cannot be removed", removal.returncode and "not removed" in removal.stdout,
+                    removal)
+        self.machine.run("echo custos-host-initramfs install | dpkg --set-selections")
 
     def reboot(self, passphrase=None):
         """What custos-host said on the screen."""
@@ -164,13 +167,17 @@ update-grub""")
                     shown[-3000:])
 
     def opens_with_node(self):
-        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7, "--yes")
         self.say("a reboot")
         self.machine.off()
         self.opens_by_itself("the provider root")
         self.wait_state("attested")
         if self.dracut:
             self.dracut.expect_ordinary_boot()
+        else:
+            shown = self.machine.console()
+            self.expect("it has not resumed from an unverified device",
+                        f"{UNVERIFIED} is not on verified volumes" in shown, shown[-3000:])
 
     def opens_without_node(self):
         s = self.stack

@@ -14,7 +14,7 @@ from machine import HERE, INITRAMFS_SECONDS_MAX, Machine
 from vlan_switch import VlanSwitch
 
 from administrator import make_native_provider
-from manual_blocks import as_administrator, blocks_of
+from manual_blocks import blocks_of
 from ports import free_ports
 
 VLAN = 43
@@ -143,12 +143,9 @@ class Server(Boots):
     def bind(self):
         self.say("the commands of the manual")
         self.machine.run(NETWORK)
-        for place, commands in blocks_of("Open the root disk", "hosts/root-disks.md"):
+        for _, commands in blocks_of("Open the root disk", "hosts/root-disks.md"):
             commands = commands.replace("/dev/vda2", DEVICE)
             self.show(commands)
-            if place == "your machine":
-                as_administrator(self.stack, commands)
-                continue
             shown = self.machine.run_at_terminal(commands, f"Password of {DEVICE}: ", PASSPHRASE)
             self.show("\n".join(line for line in shown.splitlines() if "custos-host:" in line))
             self.expect("the initramfs will check root and /usr", "not entirely on" not in shown, shown)

@@ -93,7 +93,7 @@ class Updates(Boots):
 
     def by_itself(self, package, first):
         self.say("with the update rule: apt installs that kernel again")
-        self.stack.custos("image", "updates", "golden", "on", "--signer", self.signers)
+        self.stack.custos("image", "updates", "golden", "on", "--signer", self.signers, "--yes")
         before = self.machine.run("uname -r")
         said = self.install(package)
         self.expect("nobody has to do anything", not said, said)
@@ -140,7 +140,7 @@ class Updates(Boots):
 
     def predicted(self, first):
         self.say("without the update rule: an image of the next boot, made before it")
-        self.stack.custos("image", "updates", "golden", "off")
+        self.stack.custos("image", "updates", "golden", "off", "--yes")
         said = self.changed("update-initramfs -u")
         self.expect("the machine says that it needs approval", "needs approval" in said, said)
         self.host("custos image predict golden --image-version 2 --pcrs 0-9,14 --secure-boot on "
@@ -153,12 +153,12 @@ class Updates(Boots):
 
     def with_approval(self, package, first):
         self.say("without the update rule: apt installs another signed kernel")
-        self.stack.custos("image", "updates", "golden", "off")
+        self.stack.custos("image", "updates", "golden", "off", "--yes")
         said = self.install(package)
         self.expect("the machine says that it needs approval", "needs approval" in said, said)
         self.refused_machine(r"kernel .*6\.12")
         began = time.monotonic()
-        said = self.stack.custos("host", "approve", "machine")
+        said = self.stack.custos("host", "approve", "machine", "--yes")
         self.show(said)
         self.expect("approved and attested", "is attested" in said, said)
         self.opens(first)
@@ -166,11 +166,11 @@ class Updates(Boots):
         self.say("back to the older kernel, and the approval is withdrawn")
         self.go_back()
         self.wait_state("attested")
-        self.stack.custos("host", "approve", "machine", "--withdraw")
+        self.stack.custos("host", "approve", "machine", "--withdraw", "--yes")
 
     def not_signed(self):
         self.say("a kernel that nobody signed")
-        self.stack.custos("image", "updates", "golden", "on", "--signer", self.signers)
+        self.stack.custos("image", "updates", "golden", "on", "--signer", self.signers, "--yes")
         self.machine.run(f"""cp /boot/vmlinuz-$(uname -r) /boot/vmlinuz-{UNSIGNED}
 cp /boot/initrd.img-$(uname -r) /boot/initrd.img-{UNSIGNED}
 printf x | dd of=/boot/vmlinuz-{UNSIGNED} bs=1 seek=100000 conv=notrunc

@@ -78,7 +78,7 @@ class DataVolume(Boots):
         self.expect("the timer stops with the agent", timer.stdout == "inactive\n", timer)
 
         # A refused boot would wait for the volume's passphrase.
-        self.stack.custos("host", "quarantine", "machine", "off")
+        self.stack.custos("host", "quarantine", "machine", "off", "--yes")
         machine.run("cp /root/fstab /etc/fstab; rm /etc/crypttab; systemctl start custos-host")
         self.wait_state("attested")
 

@@ -47,6 +47,10 @@ def block(heading, page="zfs.md", number=0):
     return blocks_of(heading, f"hosts/{page}")[number][1]
 
 
+def with_consent(commands):
+    return re.sub(r"(?m)^custos-host (un)?bind .*", r"\g<0> --yes", commands)
+
+
 class Zfs(DataVolume):
     recovery_key = ""
 
@@ -105,7 +109,7 @@ class Zfs(DataVolume):
         self.say("a dataset is bound, and a pool is made on a bound volume")
         machine = self.machine
         machine.run("mount /boot/efi; zpool create tank /dev/vdb")
-        shown = machine.run(f"echo {PASSPHRASE} | {{ {block('Bind a dataset')} }}")
+        shown = machine.run(f"echo {PASSPHRASE} | {{ {with_consent(block('Bind a dataset'))} }}")
         self.recovery_key = re.search(RECOVERY_KEY, shown)[0]
         self.expect("check-boot answers yes", "Yes: this machine will come back" in shown, shown)
         self.expect("plain ZFS accepts the recovery key", self.opens_with(self.recovery_key), shown)
@@ -132,7 +136,7 @@ echo "vault UUID=$(cryptsetup luksUUID /dev/vdc) none luks,_netdev" >>/etc/crypt
         s.custos("provider", "rotate", "disk")
         confirm_primary_key(s, "disk")
         self.machine.run("systemctl start custos-refresh-volumes")
-        s.custos("provider", "retire", "disk", "--key", entry["primary_key"], "--force")
+        s.custos("provider", "retire", "disk", "--key", entry["primary_key"], "--force", "--yes")
         self.machine.run(f"zfs unmount -u {DATASET}; custos-host open-datasets; cat {NOTE}")
         self.expect("it opens, and keeps its recovery key", self.opens_with(self.recovery_key), entry)
 
@@ -142,7 +146,7 @@ echo "vault UUID=$(cryptsetup luksUUID /dev/vdc) none luks,_netdev" >>/etc/crypt
         self.recovery_key = working[0]
 
     def interrupt(self):
-        machine, rebind = self.machine, block("Change the key")
+        machine, rebind = self.machine, with_consent(block("Change the key"))
         for step in range(1, 100):
             self.say(f"a new key; the command is killed after its call {step} of ZFS")
             done = machine.run(f"rm -f /run/calls; echo {step} >/run/stop-after\n"
@@ -176,7 +180,7 @@ echo "vault UUID=$(cryptsetup luksUUID /dev/vdc) none luks,_netdev" >>/etc/crypt
         seen = machine.run(f"zfs get -Ho value keystatus {DATASET}; ls /run/guests 2>/dev/null || :")
         self.expect("the dataset is locked, and no guest has started", seen == "unavailable\n", seen)
         self.fails("the hook stops a start", HOOK, "have refused this host")
-        self.stack.custos("host", "quarantine", "machine", "off")
+        self.stack.custos("host", "quarantine", "machine", "off", "--yes")
         self.guests_find("once the quarantine has ended")
         machine.run(HOOK)
 
@@ -226,7 +230,7 @@ zfs set "custos:binding=$(zfs get -Ho value custos:binding tank/real)" {DATASET}
                            f"zpool import tank\n{block('If the servers are lost')}cat {NOTE}")
         self.expect("a backup alone opens the dataset", note.endswith("kept\n"), note)
         machine.run("mv /etc/lost /etc/custos")
-        machine.run_at_terminal(block("Unbind a dataset"), ": ", PASSPHRASE)
+        machine.run_at_terminal(with_consent(block("Unbind a dataset")), ": ", PASSPHRASE)
         self.expect("after unbinding, only the new passphrase opens it",
                     self.opens_with(PASSPHRASE) and not self.opens_with(self.recovery_key), "")
 
