@@ -56,7 +56,8 @@ def steps_of(tree: pathlib.Path) -> list[Step]:
               Step("torture-etcd", f"{PACKAGED} torture --minutes 10 --etcd", uses=SYSTEM_HELPERS)),
         *part("upgrades",
               *(Step(f"upgrade-{commit}", f"{PACKAGED} upgrade {commit}",
-                     uses=(*SYSTEM_HELPERS, "tests/system/release/rolling_upgrade_test.py"))
+                     uses=(*SYSTEM_HELPERS, "tests/system/release/rolling_upgrade_test.py",
+                           "tests/system/release/upgraded_keys_test.py", "tests/system/root/booting_host.py"))
                 for commit in releases)),
         *part("boots",
               machine("updates", "--updates"),

@@ -213,6 +213,8 @@ system_test(system_header_interruption root/header_interruption_test.py 900)
 system_test(system_header_property root/header_property_test.py 600)
 system_test(system_initramfs root/initramfs_test.py 900 MAY_SKIP)
 system_test(system_initramfs_network root/initramfs_network_test.py 300 MAY_SKIP)
+system_test(system_repeated_binding root/repeated_binding_test.py 600 QUICK)
+system_test(system_repeated_commands root/repeated_commands_test.py 600 QUICK MAY_SKIP)
 system_test(system_root_disk root/root_disk_test.py 600)
 
 system_test(system_libvirt vm/libvirt_test.py 900 QUICK MAY_SKIP)

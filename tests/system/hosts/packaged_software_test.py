@@ -262,7 +262,7 @@ class Software(JoinedSiteTest):
         damaged.mkdir()
         (damaged / package.name).touch()
         self.assertIn("has all installed packages", self.on_host("upload").stdout)
-        self.on_host("off", "--no-rebuild")
+        self.on_host("off", "--no-rebuild", "--yes")
         self.assertEqual(list(self.apt.folder.glob("etc/apt/apt.conf.d/*")), [])
 
     def test_root_disks_and_kept_keys_never_depend_on_software(self):

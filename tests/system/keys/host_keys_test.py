@@ -256,7 +256,7 @@ class HostKeys(unittest.TestCase):
             self.refused(1, "get-key", "--ciphertext", file, "--context", "other")
             kept = file.read_bytes()
             source = self.memory / "own.key"
-            source.write_bytes(own)
+            source.write_bytes(own[::-1])
             self.refused(73, "put-key", "--provider", PROVIDER, "--ciphertext", file, "--in",
                          source)
             self.assertEqual(file.read_bytes(), kept)
