@@ -12,6 +12,14 @@ namespace custos::cli {
 
 namespace bj = boost::json;
 
+namespace {
+
+std::string unless_changed(const session& s, const char* text) {
+  return s.remarks().change.empty() ? text : "";
+}
+
+} // namespace
+
 bool environment_says_yes() {
   const char* const value = std::getenv("CUSTOS_YES");
   return value != nullptr && std::string_view(value) == "1";
@@ -27,13 +35,12 @@ result<void> prompt(const session& s, const std::string& warning, const error& r
   std::string answer;
   std::getline(std::cin, answer);
   answer = text::lower_case(text::trimmed(answer, " \t\r"));
-  s.remarks().has_consent = answer == "yes";
-  if (s.remarks().has_consent)
+  if (answer == "yes")
     return {};
   auto out = refusal;
   if (out.field == "--yes") { // The option is for scripts, but it also decides the exit code.
     out.check = cancelled_check;
-    out.message = std::string("Cancelled. Nothing has changed.") +
+    out.message = "Cancelled." + unless_changed(s, " Nothing has changed.") +
                   (answer == "y" ? " To agree, type the whole word yes." : "");
   }
   return out;
@@ -75,8 +82,9 @@ result<bj::value> change_with_consent(session& s, const std::string& method,
 result<void> require_consent(const session& s, const std::string& effect) {
   if (s.options().yes)
     return {};
-  const auto refusal = field_error(errc::invalid_argument, "--yes",
-                                   effect + " Nothing has changed. To proceed, add --yes");
+  const auto refusal =
+      field_error(errc::invalid_argument, "--yes",
+                  effect + unless_changed(s, " Nothing has changed.") + " To proceed, add --yes");
   return can_prompt(s) ? prompt(s, effect, refusal) : refusal;
 }
 

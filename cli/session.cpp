@@ -195,9 +195,8 @@ result<bj::value> session::ask_with(const std::string& method, const std::string
 result<std::string> session::ask_text(const std::string& method, const std::string& path,
                                       crypto::wiped_text body) {
   if (nodes_) {
-    auto served = nodes_->serve(method, path, std::move(body));
-    refused_ = !served;
-    return served;
+    CUSTOS_TRY(auto served, send_change({method, path, std::move(body)}));
+    return std::move(served.body);
   }
   CUSTOS_TRY(const auto url, coordinator());
   http::call call(method, url + path, std::move(body));
@@ -541,20 +540,22 @@ int run(int argc, const char* const* argv) {
   if (const auto* const folder = given->first->get_option_no_throw("--data-dir"))
     if (const auto kept = keep_service_owner(folder->as<std::string>()); !kept)
       s.warn(kept.failure().field + ": " + kept.failure().message);
-  conclude_change(s);
+  // After a further call, the session would not know any more who has refused the command.
+  const int code = outcome ? s.exit_code() : exit_code_of(outcome.failure(), s.refused_by_server());
+  if (!outcome) {
+    std::cout.flush();
+    // Without a working provider, OpenSSL makes good keys and certificates look damaged.
+    if (const auto usable = crypto::check_providers(); !usable)
+      s.warn(usable.failure().message);
+    explain_failure(outcome.failure(), s, *given->first);
+  }
+  conclude_change(s, outcome.ok());
   std::cout.flush();
   if (outcome && o.context.empty())
     remember_for_new_login(typed);
   else if (s.has_used_coordinator())
     s.remember_servers();
-  if (outcome)
-    return std::cout ? s.exit_code() : runtime::exit_cannot_create;
-  // Without a working provider, OpenSSL makes good keys and certificates look damaged.
-  if (const auto usable = crypto::check_providers(); !usable)
-    s.warn(usable.failure().message);
-  const int code = exit_code_of(outcome.failure(), s.refused_by_server());
-  explain_failure(outcome.failure(), s, *given->first);
-  return code;
+  return outcome && !std::cout ? runtime::exit_cannot_create : code;
 }
 
 } // namespace custos::cli

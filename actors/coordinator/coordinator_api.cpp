@@ -5,6 +5,7 @@
 #include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/api/openapi.hpp"
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/history/host_history.hpp"
 #include "actors/coordinator/impact/followers.hpp"
@@ -100,40 +101,6 @@ bool is_task(const operation& what, const http::request& r) {
   if (what.only_reads())
     return !what.name.empty() && wants_task(r);
   return what.does != effect::acts;
-}
-
-/// Passes the caller's consent to the guard. It is in the query, because a task stores that.
-void begin_change(const operation& what, call& c) {
-  auto& change = c.run->change();
-  if (const auto given = c.request.query.extract(protocol::confirm_header))
-    change.consent = given.mapped();
-  change.continues =
-      text::number_of<std::uint64_t>(c.request.header_value(protocol::change_header)).value_or(0);
-  change.user = c.principal;
-  change.operation = what.name;
-  change.object = named_object(what, c);
-}
-
-http::response with_change(http::response answer, const task_change& change) {
-  constexpr std::size_t remarks_bytes_max = 2500; // Proxies often allow 4 KiB for all headers.
-  if (change.number != 0)
-    answer.headers.push_back({protocol::change_header, std::to_string(change.number)});
-  protocol::change_remarks sent;
-  std::size_t size = 0;
-  for (const auto list : {&protocol::change_remarks::warnings, &protocol::change_remarks::notes})
-    for (const auto& one : change.remarks.*list) {
-      size += one.size();
-      (sent.*list)
-          .push_back(size <= remarks_bytes_max ? one : "There are more effects than fit here.");
-      if (size > remarks_bytes_max)
-        break;
-    }
-  sent.is_final = change.remarks.is_final;
-  if (size != 0 || sent.is_final)
-    answer.headers.push_back(
-        {protocol::remarks_header,
-         crypto::base64url(as_bytes(boost::json::serialize(protocol::encode(sent))))});
-  return answer;
 }
 
 async<reply> done(result<work> w, call& c) {
@@ -348,9 +315,8 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
                                            : task_kind::read;
   const bool answers = !wants_task(c.request);
   const bool reads = !what.changes();
-  if (const auto consent = c.request.header_value(protocol::confirm_header);
-      !reads && (consent == "ask" || consent == "yes" || consent == "no"))
-    c.request.query[protocol::confirm_header] = consent;
+  if (!reads)
+    keep_consent_in_query(c.request);
   auto begun = answers && reads ? in_.tasks->begin_reading(t) : in_.tasks->begin(t, c.request);
   if (!begun) {
     if (!reads)
@@ -359,7 +325,7 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
   }
   c.run = *std::move(begun);
   c.describe_change = nullptr; // The task is stored, and finish() covers its end.
-  begin_change(what, c);
+  begin_change(c, what.name, named_object(what, c));
   c.nodes.work_for(c.run);
   c.about.action = what.name;
   c.about.object = named_object(what, c);
@@ -435,7 +401,7 @@ void coordinator_api::resume() const {
 }
 
 later<void> coordinator_api::run_again(const operation& what, call c) const {
-  begin_change(what, c);
+  begin_change(c, what.name, named_object(what, c));
   auto w = read(what, c);
   c.run->take_up();
   c.nodes.work_for(c.run);

@@ -1,5 +1,6 @@
 #include "cli/fallback/node_fallback.hpp"
 
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/http/query.hpp"
 #include "adapters/json/member.hpp"
@@ -81,12 +82,12 @@ public:
     return run_to_end(find_other_members());
   }
 
-  result<std::string> serve(const std::string& method, const std::string& target,
-                            crypto::wiped_text body) override {
+  result<http::response> serve(http::call call) override {
     coordinator::call c;
-    CUSTOS_TRY(c.request, request_for(method, target));
+    CUSTOS_TRY(c.request, request_for(call.method, call.url));
     c.principal = caller_;
-    c.request.body = std::move(body);
+    c.request.headers = std::move(call.headers);
+    c.request.body = std::move(call.body);
     auto match = operations_.find(routes_, c.request);
     if (!match)
       return make_error(errc::unavailable, "only a coordinator can answer " + c.request.path);
@@ -98,8 +99,15 @@ public:
       CUSTOS_TRY(c.nodes, in_.authorities.nodes_of(c.at("cluster")));
     }
     CUSTOS_TRY(const auto handler, match->found->read(c));
-    CUSTOS_TRY(const auto reply, run_to_end(handler(c)));
-    return reply.body();
+    if (match->found->changes()) {
+      c.run = std::make_shared<coordinator::task_run>(coordinator::new_id(nullptr, "task"));
+      coordinator::keep_consent_in_query(c.request);
+      coordinator::begin_change(c, match->found->name, c.at("cluster") + "/" + c.at("host"));
+      c.nodes.work_for(c.run);
+    }
+    CUSTOS_TRY(auto reply, run_to_end(handler(c)));
+    auto answer = std::move(reply).answer(match->found->status);
+    return c.run ? coordinator::with_change(std::move(answer), c.run->change()) : answer;
   }
 
 private:

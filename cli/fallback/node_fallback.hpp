@@ -22,9 +22,9 @@ public:
                                                      std::string caller);
   virtual ~node_fallback() = default;
 
-  /// Returns the body that a coordinator would answer; `target` is a path with its query.
-  virtual result<std::string> serve(const std::string& method, const std::string& target,
-                                    crypto::wiped_text body) = 0;
+  /// Returns what a coordinator would answer, or its error. The call's URL is a path with its
+  /// query. A change passes the same guard, but gets no number.
+  virtual result<http::response> serve(http::call call) = 0;
 };
 
 } // namespace custos::cli

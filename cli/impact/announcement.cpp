@@ -15,15 +15,21 @@ namespace bj = boost::json;
 
 namespace {
 
-/// Returns false only if the coordinator reports that the caller may not reverse this change.
-bool may_undo(session& s, const std::string& number) {
+/// Returns the coordinator's entry for a change, or an empty object if that cannot be read.
+bj::object listed_change(session& s, const std::string& number) {
   const auto changes = s.ask("GET", std::string("/api/custos/v1/changes"));
-  return !changes || !changes->is_array() ||
-         std::ranges::none_of(changes->get_array(), [&number](const bj::value& item) {
-           const auto& change = json::object_in(item);
-           return std::to_string(json::number_of(change, "number")) == number &&
-                  json::value_of(change, "may_undo") == false;
-         });
+  if (changes && changes->is_array())
+    for (const auto& item : changes->get_array())
+      if (std::to_string(json::number_of(json::object_in(item), "number")) == number)
+        return json::object_in(item);
+  return {};
+}
+
+void report_partial_change(session& s, const std::string& number) {
+  const auto description = json::text_of(listed_change(s, number), "description");
+  s.warn("before it stopped, the command " +
+         (description.empty() ? "changed the site" : text::printable(description)) +
+         ". This is change " + text::printable(number) + " in `" + command_for_site("undo") + "`");
 }
 
 } // namespace
@@ -56,14 +62,18 @@ void announce(const session& s, const protocol::change_remarks& remarks) {
       s.say(text::printable(note));
 }
 
-void conclude_change(session& s) {
+void conclude_change(session& s, bool has_succeeded) {
   const auto& made = s.remarks();
   if (made.change.empty())
     return;
+  if (!has_succeeded)
+    return report_partial_change(s, made.change);
   if (s.options().output == "json" && !made.has_answer && !made.warnings().empty())
     s.show(bj::object());
   else if (is_for_people(s) && !made.is_final)
-    s.say((may_undo(s, made.change) ? "To reverse this: " : "An administrator can reverse this: ") +
+    s.say((json::value_of(listed_change(s, made.change), "may_undo") == false
+               ? "An administrator can reverse this: "
+               : "To reverse this: ") +
           command_for_site("undo " + text::printable(made.change)));
 }
 

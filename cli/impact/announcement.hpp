@@ -23,8 +23,8 @@ protocol::change_impact impact_of(session& s, const result<std::string>& authori
 void announce(const session& s, const protocol::change_remarks& remarks);
 
 /// Ends a command that has made a change. A person reads how to undo it, and a program gets the
-/// warnings as JSON if there was no other answer.
-void conclude_change(session& s);
+/// warnings as JSON if there was no other answer. A command that has failed says what it has done.
+void conclude_change(session& s, bool has_succeeded);
 
 /// Shows the global flag --yes in the help of a command that often needs it.
 void add_yes_flag(CLI::App* command);

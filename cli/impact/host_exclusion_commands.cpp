@@ -1,9 +1,11 @@
 #include "cli/impact/host_exclusion_commands.hpp"
 
 #include "adapters/json/member.hpp"
+#include "adapters/process/exit_codes.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/text/strings.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/hosts/host_answers.hpp"
@@ -22,7 +24,7 @@ namespace {
 struct exclusion_arguments {
   std::string host;
   std::string state = "on";
-  std::string reason;
+  std::optional<std::string> reason;
 };
 
 /// Returns " It has 3 keys (2 disk, 1 root)." The text is empty if the register cannot be read,
@@ -43,16 +45,15 @@ std::string held_keys(session& s, const std::string& host) {
 }
 
 result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
-  CUSTOS_CHECK(s.fall_back_to_nodes());
   const bool is_on = a.state == "on";
-  if (!is_on && !a.reason.empty()) { // As in `--reason carried off`.
-    s.warn("the word off ends the quarantine. If it is a part of the reason, put the reason in "
-           "quotes");
-    CUSTOS_CHECK(require_consent(s, "This lets " + text::printable(a.host) + " have its keys."));
-  }
+  if (!is_on && a.reason) // As in `--reason carried off`.
+    return field_error(errc::invalid_argument, "--reason",
+                       "the word off ends a quarantine, which takes no reason. If it is a part of "
+                       "the reason, put the reason in quotes");
+  CUSTOS_CHECK(s.fall_back_to_nodes());
   bj::object body{{"quarantined", is_on}};
-  if (!a.reason.empty())
-    body["reason"] = a.reason;
+  if (a.reason && !a.reason->empty())
+    body["reason"] = *a.reason;
   const auto path = below(judged_hosts(s), "/" + segment(a.host) + "/quarantine");
   if (s.options().as_task)
     return s.ask("PUT", path, body);
@@ -61,6 +62,8 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
     s.warn(a.host + " may still get keys. If most servers are lost, run `custos recover` on the "
                     "last one first");
   CUSTOS_TRY(const bool is_everywhere, std::move(answer));
+  if (is_on && !is_everywhere)
+    s.set_exit_code(runtime::exit_not_yet);
   if (s.options().output == "json")
     return bj::value();
   s.say(is_on ? a.host + " is in quarantine and gets no keys" +
@@ -79,18 +82,39 @@ std::string removal_sentences(const std::string& host, const bj::object& answer)
   return out;
 }
 
+/// Returns whether the nodes know the host as removed, and the inventory does not have it.
+bool has_left(session& s, const std::string& host) {
+  const auto entry = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
+  bool is_removed = entry && json::is_true(json::object_in(*entry), "removed");
+  if (!entry) // A host that was never bound leaves only a quarantine.
+    if (const auto all = s.ask("GET", below(own_authority(s), "/configuration/quarantines"));
+        all && all->is_array())
+      is_removed = std::ranges::any_of(all->get_array(), [&host](const bj::value& one) {
+        return text_in(one, "name") == host &&
+               json::is_true(json::object_of(json::object_in(one), "object"), "removed");
+      });
+  if (!is_removed)
+    return false;
+  const auto cluster = cluster_path(s, cluster_kind::trusted);
+  const auto members = cluster ? read_members(s, *cluster) : cluster.failure();
+  return members && !std::ranges::contains(*members, host, &protocol::inventory_member::id);
+}
+
 result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
   CUSTOS_TRY(const auto path, below(trusted_hosts(s), "/" + segment(a.host)));
-  if (!s.options().yes && !lacks_privilege(s, "TrustedAdmin.ManageTrustedHosts"))
-    CUSTOS_CHECK(
-        require_consent(s, "This removes " + a.host +
-                               " and puts it in quarantine, so it gets no more keys. That cannot "
-                               "be undone: the host would have to join again." +
-                               held_keys(s, a.host)));
+  if (has_left(s, a.host)) {
+    s.say(a.host + " has been removed already.");
+    return bj::value();
+  }
+  if (!s.options().yes && can_prompt(s) && !lacks_privilege(s, "TrustedAdmin.ManageTrustedHosts"))
+    s.say("You are about to remove " + a.host + "." + held_keys(s, a.host));
   CUSTOS_TRY(auto answer, s.ask("DELETE", path));
-  for (const auto& warning : json::texts_of(json::object_in(answer), "warnings"))
+  // These name the nodes that may still serve the host.
+  for (const auto& warning : json::texts_of(json::object_in(answer), "warnings")) {
+    s.set_exit_code(runtime::exit_not_yet);
     if (s.remarks().is_new(warning))
       warn(warning);
+  }
   if (!answer.is_object() || !is_for_people(s))
     return answer;
   return bj::value(removal_sentences(a.host, answer.get_object()));
@@ -104,7 +128,8 @@ void add_host_exclusion_commands(command_set& commands, CLI::App* group) {
       set_quarantine);
   quarantine->add_option("host", q.host, "Its id")->required();
   add_choice(quarantine, "state", q.state, {"on", "off"}, "on (the default) or off");
-  quarantine->add_option("--reason", q.reason, "Reason, for the audit log");
+  quarantine->add_option("--reason", q.reason, "Reason for a new quarantine, for the audit log");
+  add_yes_flag(quarantine);
 
   const auto [remove, r] = commands.command(
       group, "remove", "Remove a host for good. Its TPM stays shut out", remove_host);

@@ -5,11 +5,15 @@
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/confirm.hpp"
+#include "cli/fallback/node_fallback.hpp"
 #include "cli/impact/announcement.hpp"
 #include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
+#include "messages/protocol/impact/shown_effects.hpp"
 
-#include <sstream>
+#include <algorithm>
+#include <ranges>
+#include <set>
 
 namespace custos::cli {
 
@@ -33,42 +37,60 @@ void take_remarks(const session& s, const http::response& answer) {
   }
 }
 
+std::vector<std::string> lines_of_effect(const std::string& message) {
+  std::vector<std::string> out;
+  for (const auto line : std::views::split(message, '\n'))
+    out.emplace_back(line.begin(), line.end());
+  return out;
+}
+
+/// Returns the refusal for a caller who cannot be asked.
+error needing_option(error refusal, bool is_harmless_only) {
+  std::ranges::replace(refusal.message, '\n', ' ');
+  refusal.field = "--yes";
+  if (!is_harmless_only)
+    refusal.message.insert(0, "the change needs this option. ");
+  return refusal;
+}
+
 } // namespace
 
 result<http::response> session::send_change(const http::call& call) {
-  const bool asks = can_prompt(*this) && !options_.as_task;
-  const bool is_confirmed = !is_harmless_only_ && (options_.yes || remarks_.has_consent);
-  auto sent = call;
-  if (is_harmless_only_)
-    sent.headers.push_back({protocol::confirm_header, "no"});
-  else
-    sent.headers.push_back({protocol::confirm_header, is_confirmed ? "yes" : "ask"});
-  if (!remarks_.change.empty())
-    sent.headers.push_back({protocol::change_header, remarks_.change});
-  auto sending = send(std::move(sent));
-  if (!sending && sending.failure().field == call.url &&
-      sending.failure().reason == cause::response_lost)
-    sending.failure().message += ". The change may have been made, so check before you repeat it";
-  CUSTOS_TRY(auto answer, std::move(sending));
-  take_remarks(*this, answer);
-  auto refusal = refused_ ? protocol::error_of_contract(answer) : error();
-  if (refusal.check != protocol::unconfirmed_check || is_confirmed)
-    return answer;
-  refused_ = false;
-  std::istringstream effect(refusal.message);
-  std::ranges::replace(refusal.message, '\n', ' ');
-  refusal.field = "--yes";
-  if (is_harmless_only_)
-    return refusal;
-  if (!asks) {
-    refusal.message = "the change needs this option. " + refusal.message;
-    return refusal;
+  bool agrees_to_all = !is_harmless_only_ && (options_.yes || remarks_.has_consent);
+  std::set<std::string> shown;
+  for (;;) {
+    auto sent = call;
+    const auto* const consent = agrees_to_all || !shown.empty() ? "yes" : "ask";
+    sent.headers.push_back({protocol::confirm_header, is_harmless_only_ ? "no" : consent});
+    if (!agrees_to_all && !shown.empty())
+      sent.headers.push_back({protocol::shown_header, text::joined(shown, ",")});
+    if (!remarks_.change.empty())
+      sent.headers.push_back({protocol::change_header, remarks_.change});
+    auto answer = nodes_ ? nodes_->serve(std::move(sent)) : send(std::move(sent));
+    if (nodes_)
+      refused_ = !answer;
+    if (answer)
+      take_remarks(*this, *answer);
+    else if (answer.failure().field == call.url && answer.failure().reason == cause::response_lost)
+      answer.failure().message += ". The change may have been made, so check before you repeat it";
+    if (!refused_ || agrees_to_all)
+      return answer;
+    auto refusal = answer ? protocol::error_of_contract(*answer) : answer.failure();
+    if (refusal.check != protocol::unconfirmed_check)
+      return answer;
+    refused_ = false;
+    if (is_harmless_only_ || options_.as_task || !can_prompt(*this))
+      return needing_option(std::move(refusal), is_harmless_only_);
+    // The same question can only come again if a line has not arrived as the guard wrote it.
+    agrees_to_all = true;
+    for (const auto& line : lines_of_effect(refusal.message)) {
+      agrees_to_all = !shown.insert(protocol::id_of_sentence(line)).second && agrees_to_all;
+      if (remarks_.is_new(line))
+        say(text::printable(line));
+    }
+    if (!agrees_to_all)
+      CUSTOS_CHECK(require_consent(*this, "Make this change?"));
   }
-  for (std::string line; std::getline(effect, line);)
-    if (remarks_.is_new(line))
-      say(text::printable(line));
-  CUSTOS_CHECK(require_consent(*this, "Make this change?"));
-  return send_change(call);
 }
 
 } // namespace custos::cli

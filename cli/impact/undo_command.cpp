@@ -3,8 +3,8 @@
 #include "actors/coordinator/changes/journal.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
-#include "cli/confirm.hpp"
 #include "cli/coordinator/first_login.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/session.hpp"
 #include <algorithm>
@@ -66,20 +66,16 @@ result<bj::value> undo_numbered_change(session& s, const undo_arguments& a) {
   if (a.number == 0)
     return list_numbered_changes(s);
   const auto number = std::to_string(a.number);
-  const auto path = numbered_changes_path + "/" + number + "/undo";
-  // A wrong number is easily typed, and only its description shows that.
-  if (!a.dry_run && !s.options().yes) {
-    CUSTOS_TRY(const auto preview, s.ask("GET", path));
-    CUSTOS_CHECK(require_consent(
-        s, describe_undo(s, "This would reverse change " + number, json::object_in(preview)) +
-               "\nMake this change?"));
-  }
-  CUSTOS_TRY(auto answer, s.ask(a.dry_run ? "GET" : "POST", path));
+  CUSTOS_TRY(auto answer,
+             s.ask(a.dry_run ? "GET" : "POST", numbered_changes_path + "/" + number + "/undo"));
   if (s.options().output == "json" || !answer.is_object())
     return answer;
-  return bj::value(
-      describe_undo(s, (a.dry_run ? "This would reverse change " : "Reversed change ") + number,
-                    answer.get_object()));
+  const auto by = json::number_of(answer.get_object(), "undone_by");
+  const auto start = by != 0 && s.remarks().change.empty()
+                         ? "Change " + std::to_string(by) + " has already reversed change "
+                     : a.dry_run ? "This would reverse change "
+                                 : "Reversed change ";
+  return bj::value(describe_undo(s, start + number, answer.get_object()));
 }
 
 } // namespace
@@ -88,9 +84,10 @@ void add_undo_command(command_set& commands) {
   const auto [c, a] = commands.command(commands.root(), "undo",
                                        "Reverse a change of the last 30 days, or list the changes",
                                        undo_numbered_change);
-  c->add_option("number", a.number, "Number of the change; default: list them")
-      ->check(CLI::Range(1U, UINT32_MAX));
-  c->add_flag("--dry-run", a.dry_run, "Only show the effect");
+  auto* const number = c->add_option("number", a.number, "Number of the change; default: list them")
+                           ->check(CLI::Range(1U, UINT32_MAX));
+  c->add_flag("--dry-run", a.dry_run, "Only show the effect")->needs(number);
+  add_yes_flag(c);
 }
 
 } // namespace custos::cli

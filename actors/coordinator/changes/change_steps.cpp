@@ -6,6 +6,7 @@
 #include "messages/protocol/kept_members.hpp"
 
 #include <algorithm>
+#include <array>
 #include <set>
 
 namespace custos::coordinator {
@@ -42,11 +43,6 @@ bj::object written_part(object_kind kind, const bj::object& document) {
       out.erase("rotation") != 0 && days != 0)
     out["rotation"] = bj::object{{"interval_days", days}};
   return out;
-}
-
-bool names_group(const key_provider& provider, const std::string& group) {
-  return provider.owners.new_keys == "group:" + group || provider.owners.machine_group == group ||
-         std::ranges::count(provider.access.host_groups, group) != 0;
 }
 
 bool is_credential(object_kind kind) {
@@ -86,6 +82,52 @@ bool revert(object_kind kind, const change_step& step, maybe_document& document)
   return true;
 }
 
+bool is_harmless_member(std::string_view name) {
+  constexpr auto harmless = std::to_array<std::string_view>(
+      {"description", "reason", "path", "login_audiences", "updates", "retire_after_days",
+       "strict_changes", "token_life_s", "challenge_life_s", "reporting_token_life_s",
+       "ak_certificate_life_s", "evidence_hosts_max", "ear_claims"});
+  return std::ranges::contains(harmless, name);
+}
+
+/// Returns whether a further entry in this member of an object only accepts more.
+bool is_list_of_grants(std::string_view name) {
+  constexpr auto grants = std::to_array<std::string_view>(
+      {"hosts", "joined", "certificates", "firmware", "parts", "codenames", "received"});
+  return std::ranges::contains(grants, name);
+}
+
+template <class List>
+bool has_gained_only(const List& before, const List& after) {
+  return std::ranges::all_of(
+      before, [&after](const auto& one) { return std::ranges::contains(after, one); });
+}
+
+/// Returns whether every host that opens a key of the provider still opens it afterwards.
+bool only_widens(const key_provider& before, const key_provider& after) {
+  const auto& a = before.access;
+  const auto& b = after.access;
+  // An empty list admits everything.
+  const auto is_wider = [](const auto& former, const auto& current) {
+    return current.empty() || (!former.empty() && has_gained_only(former, current));
+  };
+  const auto names_hosts = [](const access_rule& rule) {
+    return !rule.hosts.empty() || !rule.host_patterns.empty() || !rule.host_groups.empty();
+  };
+  const bool keeps_hosts =
+      !names_hosts(b) || (names_hosts(a) && has_gained_only(a.hosts, b.hosts) &&
+                          has_gained_only(a.host_patterns, b.host_patterns) &&
+                          has_gained_only(a.host_groups, b.host_groups));
+  const bool keeps_claims = std::ranges::all_of(b.claims, [&](const auto& claim) {
+    return a.claims.contains(claim.first) && is_wider(a.claims.at(claim.first), claim.second);
+  });
+  return keeps_hosts && keeps_claims && is_wider(a.images, b.images) &&
+         is_wider(a.machines, b.machines) && before.mode == after.mode &&
+         before.owners.machine_group == after.owners.machine_group &&
+         (before.owners.refuse_unowned || !after.owners.refuse_unowned) &&
+         before.primary_keys.size() <= after.primary_keys.size();
+}
+
 /// Objects are written before those that name them, and erased after them.
 int position_in_batch(const protocol::config_write& write) {
   const bool is_named =
@@ -98,6 +140,11 @@ int position_in_batch(const protocol::config_write& write) {
 }
 
 } // namespace
+
+bool names_group(const key_provider& provider, const std::string& group) {
+  return provider.owners.new_keys == "group:" + group || provider.owners.machine_group == group ||
+         std::ranges::count(provider.access.host_groups, group) != 0;
+}
 
 bool may_affect_hosts(object_kind kind, const maybe_document& before, const maybe_document& after) {
   if (is_credential(kind) || before == after)
@@ -113,11 +160,27 @@ bool may_affect_hosts(object_kind kind, const maybe_document& before, const mayb
     return names.contains("access") || names.contains("owners") || names.contains("mode") ||
            decode_object<key_provider>(*after).primary_keys.size() <
                decode_object<key_provider>(*before).primary_keys.size();
-  for (const auto* const harmless :
-       {"description", "reason", "login_audiences", "updates", "retire_after_days",
-        "strict_changes", "token_life_s", "challenge_life_s"})
-    names.erase(harmless);
-  return !names.empty();
+  return !std::ranges::all_of(names, is_harmless_member);
+}
+
+bool may_take_keys(object_kind kind, const maybe_document& before, const maybe_document& after) {
+  using enum object_kind;
+  if (!may_affect_hosts(kind, before, after))
+    return false;
+  if (!after)
+    return true;
+  if (!before && kind != settings && kind != key_holder)
+    return kind == denial || kind == key_revocation || kind == software_ban || kind == quarantine ||
+           kind == tpm_ca;
+  const auto former = before.value_or(bj::object());
+  if (kind == key_provider)
+    return !only_widens(decode_object<custos::key_provider>(former),
+                        decode_object<custos::key_provider>(*after));
+  return !std::ranges::all_of(differing_members(former, *after), [&](const std::string& name) {
+    return is_harmless_member(name) || name == "generation" ||
+           (is_list_of_grants(name) &&
+            has_gained_only(json::array_of(former, name), json::array_of(*after, name)));
+  });
 }
 
 bool only_admits(object_kind kind, const maybe_document& before, const maybe_document& after) {

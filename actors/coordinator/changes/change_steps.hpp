@@ -1,6 +1,7 @@
 #pragma once
 // Records how a change has altered each object, and plans its reversal. Pure.
 
+#include "messages/config.hpp"
 #include "messages/protocol/config_batch.hpp"
 #include "messages/protocol/document.hpp"
 
@@ -18,8 +19,14 @@ struct change_step {
 };
 BOOST_DESCRIBE_STRUCT(change_step, (), (cluster, kind, name, before, after))
 
+/// Returns whether a provider's rule or owners name the host group.
+bool names_group(const key_provider& provider, const std::string& group);
+
 /// Returns false if a write to an object of this kind can neither give nor take a key that exists.
 bool may_affect_hosts(object_kind kind, const maybe_document& before, const maybe_document& after);
+
+/// Like may_affect_hosts(), but also returns false for a write that only grants something.
+bool may_take_keys(object_kind kind, const maybe_document& before, const maybe_document& after);
 
 /// Returns whether the write only admits a host, as a join does.
 bool only_admits(object_kind kind, const maybe_document& before, const maybe_document& after);

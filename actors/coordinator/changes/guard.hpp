@@ -1,8 +1,10 @@
 #pragma once
 // The one guard of the configuration (docs/decisions/0056). It predicts what a write does to hosts,
-// asks for consent if they lose keys, and records the write so that it can be undone.
+// asks for consent where the rule demands it, and records the write so that it can be undone.
 
 #include "actors/coordinator/api/call.hpp"
+#include "actors/coordinator/changes/consent.hpp"
+#include "actors/coordinator/changes/consent_rule.hpp"
 
 namespace custos::coordinator {
 
@@ -18,7 +20,16 @@ async<> pass_guard(const cluster_nodes& nodes, protocol::config_writes writes,
 async<> pass_guard_with_approval(const cluster_nodes& nodes, std::string host,
                                  const guarded_action& act);
 
-/// Adds a warning that needs the same consent as the loss of a key.
+/// Returns the objects that the writes concern, as they are stored and as they would be.
+async<object_changes> read_changes(const cluster_nodes& nodes,
+                                   const protocol::config_writes& writes);
+
+/// Judges writes as pass_guard() does for the task of `nodes`, but makes none. An operation of
+/// several writes passes the answer to settle_consent() before the first one.
+async<change_effect> effect_of_writes(const cluster_nodes& nodes, protocol::config_writes writes);
+
+/// Adds a warning that needs consent. Without a task it always fails, so an operation that is no
+/// task passes its call instead of the nodes.
 async<> require_consent(const cluster_nodes& nodes, std::string warning);
 
 /// Adds a warning to the answer of the task, if there is one.

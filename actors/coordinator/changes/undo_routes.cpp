@@ -6,7 +6,6 @@
 #include "actors/coordinator/changes/journal.hpp"
 #include "actors/coordinator/changes/returning_images.hpp"
 #include "actors/coordinator/impact/followers.hpp"
-#include "actors/coordinator/impact/prediction.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/configuration/editable.hpp"
@@ -15,6 +14,8 @@
 namespace custos::coordinator {
 
 namespace {
+
+constexpr const char* undo_operation = "custos:Changes.undo";
 
 /// Fails unless the caller may write every object of this kind, whatever the write does.
 result<void> check_may_write(const call& c, object_kind kind) {
@@ -52,7 +53,7 @@ result<void> check_may_write(const call& c, object_kind kind) {
   }
 }
 
-/// Fails if the change is final or undone, or if the caller lacks a privilege for it.
+/// Fails if the change is final, or if the caller lacks a privilege for it.
 result<void> check_may_undo(const call& c, const numbered_change& change) {
   if (!change.final.empty())
     return make_error(errc::invalid_argument, "this change cannot be undone: " + change.final);
@@ -63,10 +64,23 @@ result<void> check_may_undo(const call& c, const numbered_change& change) {
     CUSTOS_CHECK(check_may_write(c, object_kind::host));
     CUSTOS_CHECK(check_may_write(c, object_kind::host_group));
   }
-  if (change.undone_by != 0)
-    return make_error(errc::invalid_argument,
-                      "change " + std::to_string(change.undone_by) + " has undone it already");
   return {};
+}
+
+/// Fails if the undo of this change has been undone in turn, so that the change holds again.
+result<void> check_stays_undone(const std::vector<numbered_change>& all,
+                                const numbered_change& change) {
+  bool holds = true;
+  auto last = change.number;
+  for (const auto& one : all)
+    if (one.number == last && one.undone_by != 0) {
+      last = one.undone_by;
+      holds = !holds;
+    }
+  if (!holds)
+    return {};
+  return make_error(errc::invalid_argument,
+                    "change " + std::to_string(last) + " has made it again, so undo that one");
 }
 
 result<change_journal> journal_in(const rooms& in) {
@@ -78,6 +92,7 @@ result<change_journal> journal_in(const rooms& in) {
 struct chosen_change {
   numbered_change about;
   std::vector<change_step> steps;
+  bool is_undone = false; ///< Nothing is left to do.
 };
 
 /// Fails if a later change that still holds depends on the chosen one.
@@ -117,7 +132,9 @@ result<chosen_change> choose_change(const rooms& in, const call& c) {
   if (c.run && c.runs_again())
     return out;
   CUSTOS_CHECK(check_may_undo(c, *found));
-  CUSTOS_CHECK(check_no_dependents(journal, all, out));
+  out.is_undone = found->undone_by != 0;
+  CUSTOS_CHECK(out.is_undone ? check_stays_undone(all, *found)
+                             : check_no_dependents(journal, all, out));
   return out;
 }
 
@@ -192,26 +209,47 @@ async<image_writes> reversing_writes(const cluster_nodes& nodes, const numbered_
   co_return co_await align_with_other_versions(nodes, std::move(writes));
 }
 
+/// The part of an undo that concerns one cluster.
+struct planned_reversal {
+  cluster_nodes nodes;
+  std::vector<change_step> steps;
+  image_writes reversal;
+};
+
+struct planned_undo {
+  std::vector<planned_reversal> clusters;
+  change_effect effect;
+};
+
+/// Plans and judges all writes of an undo, except those of a rename.
+async<planned_undo> plan_whole_undo(const rooms& in, task_ptr run, const chosen_change& chosen) {
+  planned_undo out;
+  if (chosen.about.caution)
+    out.effect = {{*chosen.about.caution}, true};
+  for (const auto& [cluster, steps] : steps_by_cluster(chosen)) {
+    CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(cluster));
+    nodes.work_for(run);
+    CUSTOS_CO_TRY(auto reversal, co_await reversing_writes(nodes, chosen.about, steps));
+    CUSTOS_CO_TRY(const auto effect, co_await effect_of_writes(nodes, reversal.writes));
+    out.effect.sentences.append_range(reversal.warnings);
+    out.effect.sentences.append_range(effect.sentences);
+    out.effect.needs_consent |= effect.needs_consent;
+    out.clusters.push_back({std::move(nodes), steps, std::move(reversal)});
+  }
+  co_return out;
+}
+
 async<reply> preview_undo(const rooms& in, const call& c) {
   CUSTOS_CO_TRY(const auto chosen, choose_change(in, c));
-  boost::json::array sentences;
-  if (chosen.about.caution)
-    sentences.emplace_back(*chosen.about.caution);
-  for (const auto& [cluster, steps] : steps_by_cluster(chosen)) {
-    CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(cluster));
-    CUSTOS_CO_TRY(const auto reversal, co_await reversing_writes(nodes, chosen.about, steps));
-    const auto& writes = reversal.writes;
-    sentences.insert(sentences.end(), reversal.warnings.begin(), reversal.warnings.end());
-    if (writes.empty())
-      continue;
-    const auto proposal = proposal_of(writes);
-    CUSTOS_CO_TRY(const auto impact, co_await predict(nodes, proposal));
-    const auto remarks = protocol::describe_impact(impact, proposal, "would");
-    sentences.insert(sentences.end(), remarks.warnings.begin(), remarks.warnings.end());
-    sentences.insert(sentences.end(), remarks.notes.begin(), remarks.notes.end());
-  }
   auto out = protocol::encode(chosen.about);
-  out["effect"] = std::move(sentences);
+  out["effect"].emplace_array();
+  if (chosen.is_undone)
+    co_return out;
+  // The guard judges for a task, which here only reads.
+  const auto trial = std::make_shared<task_run>("preview", false, nullptr, true);
+  trial->change().operation = undo_operation;
+  CUSTOS_CO_TRY(const auto planned, co_await plan_whole_undo(in, trial, chosen));
+  out["effect"] = boost::json::value_from(planned.effect.sentences);
   co_return out;
 }
 
@@ -232,11 +270,8 @@ void warn_of_ended_approvals(const cluster_nodes& nodes, const std::vector<chang
                            ". Run `custos-host check-boot` there before the next reboot.");
 }
 
-async<> undo_in_cluster(const rooms& in, const call& c, const numbered_change& about,
-                        const std::vector<change_step>& steps) {
-  CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(steps.front().cluster));
-  nodes.work_for(c.run);
-  CUSTOS_CO_TRY(const auto reversal, co_await reversing_writes(nodes, about, steps));
+async<> undo_in_cluster(const rooms& in, const planned_reversal& planned) {
+  const auto& [nodes, steps, reversal] = planned;
   const auto& writes = reversal.writes;
   // The nodes predict the effect of a few hundred writes at a time.
   constexpr std::ptrdiff_t writes_at_once = 256;
@@ -296,21 +331,30 @@ async<> undo_rename(const rooms& in, call& c, const numbered_change& about) {
   co_return result<void>();
 }
 
+/// A wrong number is easily typed, so a question about an undo says what it reverses.
+result<void> naming_change(result<void> outcome, const numbered_change& about) {
+  if (!outcome && outcome.failure().check == protocol::unconfirmed_check)
+    outcome.failure().message.insert(
+        0, "This would reverse change " + std::to_string(about.number) + ", which " +
+               (about.description.empty() ? about.summary : about.description) + ".\n");
+  return outcome;
+}
+
 async<reply> undo_change(const rooms& in, call& c, const chosen_change& chosen) {
+  if (chosen.is_undone)
+    co_return protocol::encode(chosen.about);
   auto& change = c.run->change();
   change.continues = 0;
-  // This comes before the default below, so that a script only gets a warning.
-  if (chosen.about.caution) {
-    CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(chosen.steps.front().cluster));
-    nodes.work_for(c.run);
-    CUSTOS_CO_CHECK(co_await require_consent(nodes, *chosen.about.caution));
+  if (chosen.about.operation == "custos:Hosts.rename") {
+    CUSTOS_CO_CHECK(naming_change(co_await undo_rename(in, c, chosen.about), chosen.about));
+  } else {
+    CUSTOS_CO_TRY(const auto planned, co_await plan_whole_undo(in, c.run, chosen));
+    CUSTOS_CO_CHECK(naming_change(settle_consent(c.run, planned.effect), chosen.about));
+    for (const auto& one : planned.clusters)
+      CUSTOS_CO_CHECK(co_await undo_in_cluster(in, one));
+    if (chosen.about.caution)
+      change.remarks.warnings.push_back(*chosen.about.caution);
   }
-
-  if (chosen.about.operation == "custos:Hosts.rename")
-    CUSTOS_CO_CHECK(co_await undo_rename(in, c, chosen.about));
-
-  for (const auto& [cluster, steps] : steps_by_cluster(chosen))
-    CUSTOS_CO_CHECK(co_await undo_in_cluster(in, c, chosen.about, steps));
   CUSTOS_CO_TRY(auto journal, journal_in(in));
   CUSTOS_CO_CHECK(journal.mark_undone(chosen.about.number, change.number));
   auto undone = chosen.about;
@@ -334,7 +378,7 @@ async<reply> list_changes(const rooms& in, const call& c) {
   for (auto one = all.rbegin(); one != all.rend() && out.size() < listed_changes_max; ++one)
     if (one->user == c.principal || c.may.has(privilege::read_audit))
       out.emplace_back(protocol::encode(*one)).get_object()["may_undo"] =
-          check_may_undo(c, *one).ok();
+          one->undone_by == 0 && check_may_undo(c, *one).ok();
   co_return out;
 }
 
@@ -349,7 +393,7 @@ void add_undo_operations(operations& to, const rooms& in) {
               "The effect that reversing a change would have"},
              [&in](call& c) { return preview_undo(in, c); });
   to.change(
-      {"POST", changes + "/{number}/undo", "custos:Changes.undo", privilege::read_inventory,
+      {"POST", changes + "/{number}/undo", undo_operation, privilege::read_inventory,
        "Reverses a change; needs the privileges that write its objects", 200, false},
       [&in](call& c) { return choose_change(in, c); },
       [&in](call& c, const chosen_change& chosen) { return undo_change(in, c, chosen); });

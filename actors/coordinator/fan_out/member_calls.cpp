@@ -100,7 +100,7 @@ void member_calls::saw_revision(const std::string& cluster, const target_outcome
 }
 
 std::function<void()> member_calls::progress_of(const task_ptr& run) const {
-  if (!run)
+  if (!run || !ports_.tasks)
     return [] {};
   return [this, run, told = std::make_shared<std::atomic<std::int64_t>>(ports_.now())] {
     const auto now = ports_.now();
@@ -123,7 +123,7 @@ later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, h
   if (seen > 0)
     call.headers.push_back({"Custos-Revision", std::to_string(seen)});
   // Nodes know the coordinator; their audit log is to say who asked it.
-  if (run && !run->reads() && call.method != "GET")
+  if (run && ports_.tasks && !run->reads() && call.method != "GET")
     if (const auto begun = ports_.tasks->find(run->id()))
       for (auto& header : gateway::headers_of({begun->user, begun->id}))
         call.headers.push_back(std::move(header));

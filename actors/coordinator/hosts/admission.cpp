@@ -158,8 +158,23 @@ async<std::set<std::string>> hosts_without_known_tpm(const rooms& in, const clus
 
 } // namespace
 
-async<> approve_unknown_tpms(const rooms& in, task_ptr run, const std::vector<member>& hosts) {
+async<std::string> describe_unknown_tpms(const rooms& in, const cluster_nodes& nodes,
+                                         const std::vector<member>& hosts) {
   constexpr std::size_t named_hosts_max = 5;
+  CUSTOS_CO_TRY(const auto unknown, co_await hosts_without_known_tpm(in, nodes, hosts));
+  if (unknown.empty())
+    co_return std::string();
+  std::vector<std::string> names(unknown.begin(), unknown.end());
+  if (names.size() > named_hosts_max) {
+    names.resize(named_hosts_max);
+    names.push_back("and " + std::to_string(unknown.size() - named_hosts_max) + " more");
+  }
+  co_return "The site knows no TPM of " + text::joined(names) +
+      ", so it admits whichever TPM answers at the address. To approve a certain one, first run "
+      "`custos host bind`.";
+}
+
+async<> approve_unknown_tpms(const rooms& in, task_ptr run, const std::vector<member>& hosts) {
   for (const auto& cluster : in.authorities.ids()) {
     auto nodes = in.authorities.nodes_of(cluster);
     if (!nodes)
@@ -167,19 +182,10 @@ async<> approve_unknown_tpms(const rooms& in, task_ptr run, const std::vector<me
     const auto settings = co_await nodes->read("settings", "settings");
     if (!settings || has_open_enrolment(*settings))
       continue;
-    CUSTOS_CO_TRY(const auto unknown, co_await hosts_without_known_tpm(in, *nodes, hosts));
-    if (unknown.empty())
-      continue;
-    std::vector<std::string> names(unknown.begin(), unknown.end());
-    if (names.size() > named_hosts_max) {
-      names.resize(named_hosts_max);
-      names.push_back("and " + std::to_string(unknown.size() - named_hosts_max) + " more");
-    }
+    CUSTOS_CO_TRY(const auto warning, co_await describe_unknown_tpms(in, *nodes, hosts));
     nodes->work_for(run);
-    const auto warning = "The site knows no TPM of " + text::joined(names) +
-                         ", so it admits whichever TPM answers at the address. To approve a "
-                         "certain one, first run `custos host bind`.";
-    CUSTOS_CO_CHECK(co_await require_consent(*nodes, warning));
+    if (!warning.empty())
+      CUSTOS_CO_CHECK(co_await require_consent(*nodes, warning));
   }
   co_return result<void>();
 }

@@ -35,6 +35,10 @@ enum class admission_by : std::uint8_t {
 async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, member host,
                        admission_by reason);
 
+/// Returns a sentence about those of the hosts whose TPM the site has never seen, or an empty text.
+async<std::string> describe_unknown_tpms(const rooms& in, const cluster_nodes& nodes,
+                                         const std::vector<member>& hosts);
+
 /// Asks for consent if adding these hosts would admit a TPM that the site has never seen. Fails if
 /// the task lacks a consent that it needs.
 async<> approve_unknown_tpms(const rooms& in, task_ptr run, const std::vector<member>& hosts);

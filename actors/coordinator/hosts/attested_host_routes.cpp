@@ -136,24 +136,40 @@ async<reply> newest_of(call& c, std::string what) {
   co_return protocol::without_boot_order(std::move(host));
 }
 
+/// Returns whether a recent change has forgotten the host, after which nothing else knows of it.
+bool was_forgotten(const rooms& in, const call& c) {
+  const auto journal = change_journal::of(in);
+  const auto all = journal ? journal->list(in.now()) : std::vector<numbered_change>();
+  return all && std::ranges::any_of(*all, [&c](const numbered_change& one) {
+           return one.operation == "custos:Hosts.forget" &&
+                  one.object == c.at("cluster") + "/" + c.at("host");
+         });
+}
+
 async<reply> forget_tpm(const rooms& in, call& c) {
   const auto host = c.at("host");
   CUSTOS_CO_TRY(const auto known, co_await read_host_objects(c.nodes, host));
   cluster::editable<host_binding> forgotten(known.binding);
   if (known.has_identities)
     forgotten->quarantined = false;
-  c.note_changes(forgotten_binding(forgotten.document()));
-  const bool has_left =
-      !trusted_host(*in.known, host) && (known.bound().removed || known.quarantined().removed);
+  const bool is_member = trusted_host(*in.known, host).ok();
+  const bool has_left = !is_member && (known.bound().removed || known.quarantined().removed);
+  protocol::config_writes writes{{object_kind::host, host}, {object_kind::host_boots, host}};
   if (has_left) {
     CUSTOS_CO_TRY(const auto rules, co_await read_host_rules(c.nodes));
-    CUSTOS_CO_CHECK(co_await c.nodes.write_all(plan_retirement(known, rules)));
+    writes = plan_retirement(known, rules);
   }
+  CUSTOS_CO_TRY(const auto effect, co_await effect_of_writes(c.nodes, writes));
+  CUSTOS_CO_CHECK(settle_consent(c.run, effect));
+  c.note_changes(forgotten_binding(forgotten.document()));
+  if (has_left)
+    CUSTOS_CO_CHECK(co_await c.nodes.write_all(writes));
   if (const auto kept = has_left ? bj::object() : known.binding; has_left || !kept.empty())
     CUSTOS_CO_CHECK(co_await keep_forgotten_binding(c.nodes, host, kept));
   CUSTOS_CO_TRY(auto answers, co_await forget_host(c.nodes, host));
+  const bool is_known = has_left || is_member || !known.forgotten.empty() || was_forgotten(in, c);
   for (auto& one : answers)
-    one.ok = one.ok || (has_left && one.status == http_status_of(errc::not_found));
+    one.ok = one.ok || (is_known && one.status == http_status_of(errc::not_found));
   std::vector<std::string> warnings;
   if (has_left || std::ranges::any_of(answers, &target_outcome::ok)) {
     // The binding is deleted for the whole cluster. Each node only has its own verdict besides.
@@ -181,17 +197,20 @@ struct quarantine_request {
 
 /// Leaves a warning for the undo of the host's first quarantine. A second one changes no object, so
 /// that undo ends both.
-result<void> note_repeated_quarantine(const rooms& in, const call& c,
-                                      const quarantine_request& wanted) {
+async<> note_repeated_quarantine(const rooms& in, const call& c, const quarantine_request& wanted) {
   auto journal = change_journal::of(in);
   if (!journal || (c.run && c.runs_again()))
-    return {};
+    co_return result<void>();
+  CUSTOS_CO_TRY(const auto stored, co_await c.nodes.read_if_there("quarantines", c.at("host")));
+  if (const auto first = cluster::decode_object<host_quarantine>(stored);
+      first.by == c.principal && first.reason == wanted.reason.value_or(""))
+    co_return result<void>(); // The same command was repeated.
   const auto reason = wanted.reason ? " (" + text::printable(*wanted.reason) + ")" : "";
-  return journal->caution_quarantines(c.at("cluster"), c.at("host"),
-                                      c.principal + " quarantined " + c.at("host") + " again at " +
-                                          timestamp(in.now()) + reason +
-                                          ". The undo ends that quarantine too.",
-                                      in.now());
+  co_return journal->caution_quarantines(c.at("cluster"), c.at("host"),
+                                         c.principal + " quarantined " + c.at("host") +
+                                             " again at " + timestamp(in.now()) + reason +
+                                             ". The undo ends that quarantine too.",
+                                         in.now());
 }
 
 result<quarantine_request> quarantined_of(std::string_view body) {
@@ -258,7 +277,7 @@ void add_attested_host_operations(operations& to, const rooms& in) {
           changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
         c.note_changes(std::move(changes));
         if (done.was_on && wanted.on)
-          if (const auto noted = note_repeated_quarantine(in, c, wanted); !noted)
+          if (const auto noted = co_await note_repeated_quarantine(in, c, wanted); !noted)
             add_warning(c.nodes, "an undo of the earlier quarantine will not warn of this one: " +
                                      noted.failure().message);
         if (done.was_on && !wanted.on) {

@@ -6,6 +6,7 @@
 #include "actors/coordinator/hosts/host_objects.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/text.hpp"
 #include "messages/config_commands.hpp"
 
 #include <algorithm>
@@ -85,7 +86,25 @@ result<group_change> read_change(std::string_view body) {
   return out;
 }
 
-result<void> change_group(cluster::editable<host_group>& group, const group_change& change) {
+/// Returns those of the entries to remove that are no typing errors, even if the group lacks them:
+/// patterns, and hosts that the site knows.
+async<host_list> known_entries(const rooms& in, const cluster_nodes& nodes,
+                               const host_list& removed) {
+  host_list out;
+  for (const auto& one : removed) {
+    bool is_known = one.contains('*') || trusted_host(*in.known, one).ok();
+    if (!is_known && is_host_name(one)) {
+      CUSTOS_CO_TRY(const auto binding, co_await nodes.read_document("hosts", one));
+      is_known = binding.has_value();
+    }
+    if (is_known)
+      out.push_back(one);
+  }
+  co_return out;
+}
+
+result<void> change_group(cluster::editable<host_group>& group, const group_change& change,
+                          const host_list& known) {
   if (!change.hosts && !group.verbatim(&host_group::hosts).is_array())
     return make_error(errc::malformed, "unexpected answer of a node: expected a host group");
   if (change.description)
@@ -96,21 +115,33 @@ result<void> change_group(cluster::editable<host_group>& group, const group_chan
   for (const auto& host : change.add)
     if (std::ranges::find(list, host) == list.end())
       list.push_back(host);
-  for (std::size_t i = 0; i < change.remove.size(); ++i) {
-    const auto found = std::ranges::find(list, change.remove[i]);
-    // A slip of the pen would leave a host with its keys.
-    if (found == list.end())
+  std::vector<std::size_t> absent;
+  for (std::size_t i = 0; i < change.remove.size(); ++i)
+    if (std::erase(list, change.remove[i]) == 0)
+      absent.push_back(i);
+  // A slip of the pen would leave a host with its keys, and so would a pattern that still has it.
+  for (const auto i : absent) {
+    const auto& name = change.remove[i];
+    const auto overlaps = [&name](const std::string& entry) {
+      return text::matches_pattern(name, entry) || text::matches_pattern(entry, name);
+    };
+    if (!std::ranges::contains(known, name) || std::ranges::any_of(list, overlaps))
       return field_error(errc::invalid_argument, "/remove/" + std::to_string(i),
-                         "expected a host or pattern of the group, not " + change.remove[i]);
-    list.erase(found);
+                         "expected a host or pattern of the group, not " + name);
   }
   group.set_verbatim(&host_group::hosts, bj::value_from(list));
   return {};
 }
 
+async<> update_group(const rooms& in, const call& c, const group_change& change) {
+  CUSTOS_CO_TRY(const auto known, co_await known_entries(in, c.nodes, change.remove));
+  const auto edit = [&](auto& group) { return change_group(group, change, known); };
+  co_return co_await edit_stored<host_group>(c.nodes, c.at("name"), edit);
+}
+
 } // namespace
 
-void add_host_group_operations(operations& to, const rooms&) {
+void add_host_group_operations(operations& to, const rooms& in) {
   to.read({"GET", host_groups_path, host_groups_service + ".list", p::read_kms_trust,
            "Lists the host groups, and whether the nodes agree on them"},
           [](call& c) { return read_shown(c.nodes, "host-groups"); });
@@ -125,11 +156,8 @@ void add_host_group_operations(operations& to, const rooms&) {
   to.change({"PATCH", host_groups_path + "/{name}", host_groups_service + ".update",
              p::manage_kms_trust,
              "Changes the members of a host group, with effect from each host's next request"},
-            read_change, [](call& c, const group_change& change) {
-              return edit_stored<host_group>(c.nodes, c.at("name"), [&change](auto& group) {
-                return change_group(group, change);
-              });
-            });
+            read_change,
+            [&in](call& c, const group_change& change) { return update_group(in, c, change); });
   to.change({"DELETE", host_groups_path + "/{name}", host_groups_service + ".delete",
              p::manage_kms_trust,
              "Removes a host group; refused while the access rule of a key provider names it"},

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/hosts/judged_hosts.hpp"
@@ -131,6 +132,8 @@ async<reply> replace_tpm(const rooms& in, call& c) {
     if (!moved && moved.failure().check == checks::host_binding)
       co_return replacement_answer(host.id, false, false, moved.failure().message);
     CUSTOS_CO_CHECK(moved);
+    if (known.had_other_tpm(tpm))
+      CUSTOS_CO_CHECK(require_consent(c, "This binds " + host.id + " to another TPM than before."));
     knows_all_keys = moved->knows_all_keys;
     // An agent that runs under another name is refused as unknown, and not for its TPM.
     has_another = has_another || (!known.binding.empty() && !known.is_bound_to(tpm));

@@ -21,6 +21,9 @@ class task_store;
 /// The state of the change that a task makes (actors/coordinator/changes/guard.hpp).
 struct task_change {
   std::string consent; ///< "ask", "yes", "no" or empty
+  /// Unless this is empty, a yes covers only the sentences with these ids.
+  std::vector<std::string> shown;
+  bool allows_unchecked_kernel = false; ///< The caller accepts an image that checks no kernel.
   std::string user, operation, object;
   std::uint64_t continues = 0; ///< The number of the change that the caller wants to continue.
   std::uint64_t number = 0;    ///< This is 0 until the task has changed the configuration.

@@ -10,6 +10,7 @@
 #include "adapters/json/json.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/configuration/editable.hpp"
+#include "messages/configuration/member_name.hpp"
 #include "messages/tpm_ca_limits.hpp"
 
 #include <boost/json.hpp>
@@ -196,7 +197,8 @@ async<bj::object> read_settings(const cluster_nodes& nodes) {
     const auto& one = seen.objects.front();
     details = one.details;
     for (const auto& [name, value] : stored_object(one.document))
-      out[name] = value;
+      if (name != cluster::member_name(&attestation_settings::strict_changes)) // It has no effect.
+        out[name] = value;
   }
   out["health"] = health_of(details);
   out["details"] = messages_of(details);
