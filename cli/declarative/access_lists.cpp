@@ -3,6 +3,7 @@
 #include "adapters/json/quoted.hpp"
 
 #include <algorithm>
+#include <array>
 #include <boost/json.hpp>
 
 namespace custos::declarative {
@@ -33,11 +34,6 @@ bool restricts(const bj::object& provider, std::string_view subject) {
   });
 }
 
-/// Returns whether the list has entries now, and nothing will restrict its subject afterwards.
-bool is_lifted(const access_list& list, const bj::object& now, const bj::object& wanted) {
-  return has_entries(now, list.name) && !restricts(wanted, list.subject);
-}
-
 void make_list_of_texts(bj::value& v) {
   if (v.is_null() || v.is_object())
     return;
@@ -60,14 +56,13 @@ error without_value(const std::string& pointer, std::string_view subject) {
 
 } // namespace
 
-result<std::set<std::string>> read_access_lists(bj::object& provider) {
-  std::set<std::string> empty;
+result<void> read_access_lists(bj::object& provider) {
   auto* const given = provider.if_contains("access");
   if (given != nullptr && given->is_null())
     return without_value("/access", "host");
   auto* const access = given == nullptr ? nullptr : given->if_object();
   if (access == nullptr)
-    return empty;
+    return {};
   for (const auto& list : access_list_names)
     if (auto* const value = access->if_contains(list.name); value != nullptr)
       make_list_of_texts(*value);
@@ -75,8 +70,6 @@ result<std::set<std::string>> read_access_lists(bj::object& provider) {
     const auto* const value = access->if_contains(list.name);
     if (value != nullptr && value->is_null() && !restricts(provider, list.subject))
       return without_value("/access/" + std::string(list.name), list.subject);
-    if (value != nullptr && value->is_array() && value->get_array().empty())
-      empty.emplace(list.name);
   }
   auto* const claims = access->if_contains("claims");
   if (claims != nullptr && claims->is_null())
@@ -87,37 +80,7 @@ result<std::set<std::string>> read_access_lists(bj::object& provider) {
         return without_value("/access/claims/" + json::pointer_step(claim.key()), "value");
       make_list_of_texts(claim.value());
     }
-  return empty;
-}
-
-result<void> check_empty_lists(const configuration& wanted, const configuration& present) {
-  for (const auto& [key, names] : wanted.empty_lists) {
-    const auto now = present.objects.find(key);
-    for (const auto& list : access_list_names)
-      if (now != present.objects.end() && names.contains(std::string(list.name)) &&
-          is_lifted(list, now->second, wanted.objects.at(key)))
-        return field_error(errc::invalid_argument, to_string(key),
-                           "access." + std::string(list.name) + ": [] would admit any " +
-                               std::string(list.subject) + "; if you mean that, add --yes");
-  }
   return {};
-}
-
-std::vector<std::string> lifted_restrictions(const plan& all, const configuration& present) {
-  std::vector<std::string> out;
-  for (const auto& one : all.steps) {
-    if (one.what != action::change || one.key.kind != part::key_provider)
-      continue;
-    std::string_view reported;
-    for (const auto& list : access_list_names)
-      if (list.subject != reported && is_lifted(list, present.objects.at(one.key), one.wanted)) {
-        reported = list.subject;
-        out.push_back(to_string(one.key) + " will admit any " + std::string(list.subject) +
-                      " that its other rules allow, because access." + std::string(list.name) +
-                      " becomes empty");
-      }
-  }
-  return out;
 }
 
 } // namespace custos::declarative

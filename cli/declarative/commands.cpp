@@ -7,7 +7,6 @@
 #include "adapters/json/member.hpp"
 #include "adapters/process/output.hpp"
 #include "cli/confirm.hpp"
-#include "cli/declarative/access_lists.hpp"
 #include "cli/declarative/coordinator.hpp"
 #include "cli/declarative/documents.hpp"
 #include "cli/declarative/former_servers.hpp"
@@ -17,6 +16,7 @@
 #include "cli/declarative/renamed_hosts.hpp"
 #include "cli/declarative/review.hpp"
 #include "cli/declarative/write.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/inputs.hpp"
 #include "cluster/config/image_file.hpp"
 #include "messages/configuration/config_codec.hpp"
@@ -25,7 +25,6 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <filesystem>
-#include <unistd.h>
 
 namespace custos::declarative {
 
@@ -40,7 +39,6 @@ struct apply_arguments {
   std::string file;
   plan_options options;
   bool dry_run = false;
-  bool yes = false;
 };
 
 std::string folder_of(const std::string& file) {
@@ -74,7 +72,7 @@ void show_steps(const cli::session& s, bj::array rows) {
   s.show(rows);
 }
 
-/// Requires consent if the plan deletes a provider or shuts a host out.
+/// Asks once for the whole plan, whose effects have been printed.
 result<void> confirm(const cli::session& s, const plan& all, const planned_impact& impact) {
   std::string names;
   for (const auto& one : all.steps)
@@ -83,8 +81,8 @@ result<void> confirm(const cli::session& s, const plan& all, const planned_impac
   if (!names.empty())
     return cli::require_consent(s, "This deletes key providers: " + names +
                                        ". What hosts keep under their keys may be lost.");
-  return impact.harms_hosts ? cli::require_consent(s, "These steps shut hosts out.")
-                            : result<void>();
+  return impact.needs_consent ? cli::require_consent(s, "These steps have the effects above.")
+                              : result<void>();
 }
 
 void warn_of_kept(const cli::session& s, const std::string& sentence) {
@@ -100,12 +98,14 @@ void tell(const cli::session& s, const plan& all) {
 
 /// Shows every step with what became of it, and gives the error that ended them.
 result<void> take(cli::session& s, const plan& all, const apply_arguments& a,
-                  const configuration& wanted, configuration& present) {
+                  const planned_impact& impact, const configuration& wanted,
+                  configuration& present) {
   auto rows = rows_of(all.steps);
   std::size_t taken = 0;
   result<void> outcome;
   for (const auto& one : all.steps) {
     const auto secrets = wanted.secrets.find(one.key);
+    s.remarks().has_consent = impact.judged.contains(one.key);
     outcome =
         perform(s, one, secrets == wanted.secrets.end() ? provider_secrets() : secrets->second,
                 folder_of(a.file), present);
@@ -127,6 +127,8 @@ result<void> take(cli::session& s, const plan& all, const apply_arguments& a,
     return {};
   auto e = std::move(outcome).failure();
   const auto& failed = all.steps[taken];
+  if (e.check == cli::cancelled_check)
+    e.message = "cancelled";
   e.message = std::string(to_string(failed.what)) + " " + to_string(failed.key) + ": " + e.message +
               "; " + std::to_string(taken) + " of " + std::to_string(rows.size()) +
               " steps are done, and the same command takes the rest";
@@ -179,20 +181,16 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
   auto options = a.options;
   options.is_confirmed = s.options().yes;
   CUSTOS_TRY(const auto all, plan_of(wanted, present, options));
-  const bool has_consent = a.yes || a.dry_run || s.options().yes;
-  const auto lists = has_consent ? result<void>() : check_empty_lists(wanted, present);
-  if (!lists && (!cli::can_prompt(s) || a.file == "-"))
-    return lists.failure();
+  if (!a.dry_run)
+    CUSTOS_CHECK(check_secrets(all, wanted, folder_of(a.file)));
   tell(s, all);
-  for (const auto& line : lifted_restrictions(all, present))
-    s.warn(line);
   if (a.dry_run)
     for (const auto& line : describe_new_objects(all))
       s.say(line);
-  const auto impact = announce_plan(s, all, present, a.dry_run);
+  CUSTOS_TRY(const auto impact, announce_plan(s, all, present, a.dry_run));
   if (a.dry_run && !all.steps.empty()) {
     show_steps(s, rows_of(all.steps));
-    if (impact.harms_hosts && std::ranges::any_of(all.steps, &step::only_if_harmless))
+    if (impact.needs_consent && std::ranges::any_of(all.steps, &step::only_if_harmless))
       s.say("Without --yes, --prune keeps what hosts use, and refuses to delete a provider.");
     auto e = make_error(errc::revision_conflict, std::to_string(all.steps.size()) +
                                                      (all.steps.size() == 1 ? " step" : " steps") +
@@ -200,14 +198,12 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
     e.check = cli::differs_check;
     return e;
   }
-  if (!lists)
-    CUSTOS_CHECK(cli::prompt(s, "An empty list lifts an access rule.", lists.failure()));
-  if (all.steps.empty())
+  if (all.steps.empty()) {
     s.say(all.kept.empty() ? "the coordinator has what the file wants" : "nothing else differs");
-  else
+  } else {
     CUSTOS_CHECK(confirm(s, all, impact));
-  if (!all.steps.empty())
-    CUSTOS_CHECK(take(s, all, a, wanted, present));
+    CUSTOS_CHECK(take(s, all, a, impact, wanted, present));
+  }
   for (const auto& note : all.notes)
     s.say("next: " + note);
   return {};
@@ -264,9 +260,7 @@ void add_commands(cli::command_set& commands) {
   c->add_flag("--dry-run", a.dry_run, "Only show the steps; exit code 2 if there are any");
   c->add_flag("--prune", a.options.prune,
               "Delete objects that the file does not name, in the sections that it has");
-  c->add_flag(
-      "--yes", a.yes,
-      "Shut hosts out, delete key providers, and let [] lift an access rule, without confirmation");
+  cli::add_yes_flag(c);
   c->add_flag("--set-passwords", a.options.set_passwords,
               "Set passwords of key providers even if they have one");
 

@@ -29,4 +29,7 @@ result<void> perform(cli::session& s, const step& what, const provider_secrets& 
 /// A name in the document, which is in that folder (empty: the working directory).
 std::string path_in(const std::string& folder, const std::string& name);
 
+/// Fails if a password or private key that a step needs cannot be read.
+result<void> check_secrets(const plan& all, const configuration& wanted, const std::string& folder);
+
 } // namespace custos::declarative

@@ -174,6 +174,11 @@ result<bj::object> canonical(part kind, const std::string& name, const bj::objec
     return normal_principal(name, document);
   case part::service:
     return normal_service(document);
+  case part::settings: {
+    CUSTOS_TRY(auto settings, normal(object_kind::settings, name, document));
+    settings.erase(member_name(&attestation_settings::strict_changes)); // It has no effect.
+    return settings;
+  }
   default:
     break;
   }

@@ -67,8 +67,6 @@ struct configuration {
   std::map<object_key, provider_secrets> secrets; ///< of key providers in a file
   std::set<section> sections;
   std::map<object_key, std::string> ids; ///< where a coordinator has another name for an object
-  /// These are the lists under `access` that a file gives as [], for each key provider.
-  std::map<object_key, std::set<std::string>> empty_lists;
   /// These are the documents as the file has them, before defaults were added or removed.
   std::map<object_key, boost::json::object> written;
   /// These are the kinds of services that the file has lists for, by trusted cluster or "".

@@ -180,6 +180,22 @@ std::string path_in(const std::string& folder, const std::string& name) {
   return name.starts_with('/') || folder.empty() ? name : folder + "/" + name;
 }
 
+result<void> check_secrets(const plan& all, const configuration& wanted,
+                           const std::string& folder) {
+  const auto check = [&folder](const std::optional<secret_source>& source) -> result<void> {
+    CUSTOS_TRY(auto secret, reveal(*source, folder));
+    crypto::wipe(secret.data(), secret.size());
+    return {};
+  };
+  for (const auto& one : all.steps) {
+    if (one.set_password)
+      CUSTOS_CHECK(check(wanted.secrets.at(one.key).password));
+    if (one.set_certificate)
+      CUSTOS_CHECK(check(wanted.secrets.at(one.key).private_key));
+  }
+  return {};
+}
+
 result<void> perform(cli::session& s, const step& what, const provider_secrets& secrets,
                      const std::string& folder, configuration& present) {
   s.allow_only_harmless(what.only_if_harmless);

@@ -271,10 +271,8 @@ private:
         return below(pointer + "/" + std::string(name),
                      make_error(errc::invalid_argument,
                                 "this member is not allowed, because only the cluster sets it"));
-    auto empty_lists = read_access_lists(document);
-    if (!empty_lists)
-      return below(pointer, std::move(empty_lists).failure());
-    out_.empty_lists[key] = *std::move(empty_lists);
+    if (auto lists = read_access_lists(document); !lists)
+      return below(pointer, std::move(lists).failure());
     out_.secrets[key] = std::move(secrets);
     return add(key, document, pointer);
   }
