@@ -1,6 +1,8 @@
 #include "cli/cluster/restored_object.hpp"
 
+#include "actors/coordinator/changes/consent_rule.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
@@ -146,13 +148,19 @@ result<std::string> guarded_restore_path(session& s, const std::string& node) {
   return make_error(errc::not_found, "the coordinator does not manage this node");
 }
 
-/// Warns of a write that cannot pass the guard. A strict site requires a confirmation.
-result<void> accept_unguarded_write(session& s, const error& why) {
+/// Applies the rule for consent to a write that cannot pass the guard, and warns of it.
+result<void> accept_unguarded_write(session& s, const coordinator::object_changes& changes,
+                                    const error& why) {
   const auto warning =
       "This goes directly to the node, so its effect on hosts is unknown and it has no undo: " +
       why.message + ".";
-  CUSTOS_CHECK(require_consent(s, warning));
-  s.warn(warning);
+  auto effects = coordinator::effects_needing_consent(changes);
+  const bool needs_consent = !effects.empty() || coordinator::may_cost_keys(changes);
+  effects.push_back(warning);
+  if (needs_consent)
+    CUSTOS_CHECK(require_consent(s, text::joined(effects, " ")));
+  for (const auto& one : effects)
+    s.warn(one);
   return {};
 }
 
@@ -191,9 +199,10 @@ result<bj::value> restore_once(session& s, const std::string& node, const object
   const auto path = path_at_node(address);
   protocol::config_write write{address.kind, address.name, "", ""};
   http::header condition{"If-None-Match", "*"};
+  coordinator::object_changes changes{{address.kind, address.name, {}, {}}};
   if (const auto current =
           protocol::decoded<protocol::stored_document>(s.ask_node(node, "GET", path))) {
-    const auto& stored = current->object;
+    const auto& stored = changes.front().before.emplace(current->object);
     condition = {"If-Match", '"' + std::to_string(current->revision) + '"'};
     write.expected = protocol::digest_of_document(json::canonical(stored));
     follow_changed_names(address.kind, restored, stored, names);
@@ -217,7 +226,8 @@ result<bj::value> restore_once(session& s, const std::string& node, const object
   if (const auto code = written.failure().code;
       route && code != errc::not_found && code != errc::unsupported && code != errc::forbidden)
     return written.failure();
-  CUSTOS_CHECK(accept_unguarded_write(s, written.failure()));
+  changes.front().after = restored;
+  CUSTOS_CHECK(accept_unguarded_write(s, changes, written.failure()));
   return s.ask_node(node, "PUT", path, restored, {condition});
 }
 

@@ -1,6 +1,7 @@
 // custos services drift, remediate, strip, leave: what the hosts of a trusted cluster really use.
 
 #include "cli/commands.hpp"
+#include "cli/impact/announcement.hpp"
 
 #include <boost/json.hpp>
 
@@ -55,7 +56,17 @@ result<bj::value> strip_hosts(session& s) {
 }
 
 result<bj::value> leave_applied_service(session& s, const applied_arguments& a) {
-  return remove_services(s, "/" + a.kind + "/services/" + segment(a.service));
+  const auto service = "/" + a.kind + "/services/" + segment(a.service);
+  CUSTOS_TRY(const auto cluster, contract_trusted(s));
+  // A service that is not even registered is probably a typing error.
+  if (const auto used = s.ask("GET", cluster + service);
+      !used && used.failure().code == errc::not_found &&
+      s.ask("GET", infrastructure_path + service.substr(1)) &&
+      s.ask("GET", below(cluster_path(s, cluster_kind::trusted), "/following"))) {
+    s.say("Nothing was changed: the cluster does not use " + a.service + ".");
+    return bj::value();
+  }
+  return remove_services(s, service);
 }
 
 struct follow_arguments {
@@ -92,15 +103,16 @@ void add_applied_commands(command_set& commands) {
       group, "remediate", "Apply the desired services to all hosts again, or to one host",
       remediate_hosts);
   remediate->add_option("--host", r.host, "Only this host");
-  commands.command(
+  add_yes_flag(commands.command(
       group, "strip",
       "Remove the services from every host, but keep the desired services of the cluster",
-      strip_hosts);
+      strip_hosts));
 
   const auto [leave, l] = commands.command(
       group, "leave", "Stop the trusted cluster from using a service", leave_applied_service);
   leave->add_option("service", l.service, "Its id")->required();
   add_choice(leave, "--kind", l.kind, {"attestation", "kms"}, "attestation or kms")->required();
+  add_yes_flag(leave);
 }
 
 } // namespace custos::cli

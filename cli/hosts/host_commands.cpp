@@ -7,6 +7,7 @@
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/host_attest_command.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "messages/checks.hpp"
@@ -249,6 +250,7 @@ void add_host_commands(command_set& commands) {
       group, "forget", "Forget a host's TPM and approvals; also undoes `bind`. A quarantine stays",
       forget_tpm);
   forget->add_option("host", whom, "Its id")->required();
+  add_yes_flag(forget);
   add_host_bind_command(commands, group);
 }
 

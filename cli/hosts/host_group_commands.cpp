@@ -1,11 +1,13 @@
 // custos host-group: hosts that access rules of key providers name together.
 
+#include "adapters/json/member.hpp"
 #include "cli/commands.hpp"
 #include "cli/impact/announcement.hpp"
 #include "messages/protocol/document.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <set>
 
 namespace custos::cli {
 
@@ -49,14 +51,38 @@ host_group_change group_change_of(const group_arguments& a) {
   return out;
 }
 
+/// Hosts that have joined the group since are no difference.
+bool is_same_group(const bj::object& stored, const host_group_change& wanted) {
+  const auto set_of = [](const bj::array& list) {
+    std::set<std::string> out;
+    for (const auto& one : list)
+      out.insert(bj::serialize(one));
+    return out;
+  };
+  auto hosts = set_of(wanted.hosts.value_or(bj::array()));
+  auto stored_hosts = set_of(json::array_of(stored, "hosts"));
+  for (const auto& joined : set_of(json::array_of(stored, "joined")))
+    if (!hosts.contains(joined))
+      stored_hosts.erase(joined);
+  return hosts == stored_hosts &&
+         json::text_of(stored, "description") == wanted.description.value_or("") &&
+         set_of(json::array_of(stored, "login_audiences")) ==
+             set_of(wanted.login_audiences.value_or(bj::array()));
+}
+
 result<bj::value> create_host_group(session& s, const group_arguments& a) {
   auto body = group_change_of(a);
   body.name = a.name;
-  return s.ask("POST", groups_path(s), protocol::encode(body));
+  CUSTOS_TRY(const auto path, groups_path(s));
+  if (const auto stored = s.ask("GET", path + "/" + segment(a.name));
+      stored && is_same_group(json::object_in(*stored), body)) {
+    s.say("Nothing was changed: " + a.name + " already exists with the same content.");
+    return bj::value();
+  }
+  return s.ask("POST", path, protocol::encode(body));
 }
 
 result<bj::value> delete_host_group(session& s, const group_arguments& a) {
-
   return s.ask("DELETE", below(groups_path(s), "/" + segment(a.name)));
 }
 

@@ -1,16 +1,19 @@
 // custos host rename, replace-tpm
 
+#include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/missed_keys.hpp"
 #include "cli/hosts/untrusted_tpm.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/impact/host_exclusion_commands.hpp"
 #include "cli/warn.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/host_documents.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::cli {
@@ -23,7 +26,6 @@ namespace {
 
 struct tpm_arguments {
   std::string host;
-  bool yes = false;
 };
 
 /// SHA-256 of the endorsement key, as bindings have it; or why it is not known.
@@ -88,18 +90,26 @@ result<std::optional<untrusted_tpm>> tpm_to_trust(session& s, const std::string&
   return out;
 }
 
-result<void> confirm_tpm(const session& s, const tpm_arguments& a, const bj::object& tpms) {
+/// Returns whether the host shows the endorsement key that it is bound to.
+bool has_bound_key(const bj::object& tpms) {
+  const auto& bound = json::array_of(json::object_of(tpms, "bound_tpm"), "endorsement_keys");
+  const auto& present = json::object_of(tpms, "present_tpm");
+  return !bound.empty() &&
+         (json::value_of(present, "key_to_bind") == bound.front() ||
+          std::ranges::contains(json::array_of(present, "endorsement_keys"), bound.front()));
+}
+
+/// With the same key, only the guard can tell whether the TPM was cleared, and then it asks.
+result<void> confirm_tpm(const session& s, const tpm_arguments& a, const bj::object& tpms,
+                         bool trusts_key) {
   if (s.options().output != "json")
     s.show(tpms);
-  if (a.yes)
+  if (!trusts_key && has_bound_key(tpms))
     return {};
-  const auto refusal = field_error(errc::invalid_argument, "--yes",
-                                   "expected, to bind host " + a.host + " to another TPM");
-  if (!can_prompt(s))
-    return refusal;
-  return prompt(
-      s, "This binds host " + a.host + " to the TPM that it has now, and forgets the other one.",
-      refusal);
+  CUSTOS_CHECK(require_consent(s, "This binds host " + a.host +
+                                      " to the TPM that it has now, and forgets the other one."));
+  s.remarks().has_consent = true;
+  return {};
 }
 
 std::string ending_of(const protocol::tpm_replacement& done) {
@@ -120,7 +130,7 @@ result<void> replace_tpm(session& s, const tpm_arguments& a) {
   if (untrusted)
     s.warn("no trusted CA vouches for the new TPM, so this also trusts its endorsement key " +
            untrusted->digest);
-  CUSTOS_CHECK(confirm_tpm(s, a, tpms));
+  CUSTOS_CHECK(confirm_tpm(s, a, tpms, untrusted.has_value()));
   if (untrusted)
     CUSTOS_CHECK(trust_one_tpm(s, a.host, *untrusted));
   CUSTOS_TRY(const auto answer,
@@ -183,7 +193,7 @@ void add_host_life_commands(command_set& commands) {
       group, "replace-tpm",
       "Bind a host to its new TPM, for example after a motherboard replacement", replace_tpm);
   replace->add_option("host", t.host, "Its id")->required();
-  replace->add_flag("--yes", t.yes, "Do not ask for confirmation");
+  add_yes_flag(replace);
 }
 
 } // namespace custos::cli

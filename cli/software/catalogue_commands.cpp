@@ -51,8 +51,7 @@ result<void> trust_source(session& s, const source_arguments& a) {
 result<void> distrust_source(session& s, const source_arguments& a) {
   CUSTOS_TRY(const auto sources, read_software_objects(s, object_kind::software_source));
   if (!sources.contains(a.name))
-    return field_error(errc::not_found, "name",
-                       "there is no source " + a.name + ". See `custos software rules`");
+    return report_absence(s, "there is no source " + a.name, "rules");
   CUSTOS_CHECK(change_software_object(s, object_kind::software_source, a.name, nullptr));
   s.say("Packages that only " + a.name + " has covered now count as foreign.");
   return {};
@@ -91,8 +90,11 @@ result<void> remove_packages(session& s, const package_choice& a) {
   CUSTOS_TRY(auto packages, read_packages(s, a));
   std::erase_if(packages, [&a](const auto& one) { return one.package != a.package; });
   if (packages.empty())
-    return field_error(errc::not_found, "package",
-                       "the catalogue has no " + a.text() + ". See `custos software packages`");
+    return report_absence(s, "the catalogue has no " + a.text(), "packages");
+  std::vector<std::string> names;
+  for (const auto& one : packages)
+    names.push_back(one.sha256);
+  CUSTOS_CHECK(confirm_deletions(s, object_kind::software_package, names));
   for (const auto& one : packages) {
     CUSTOS_CHECK(change_software_object(s, object_kind::software_package, one.sha256, nullptr));
     s.say("Removed " + one.package + " " + one.version + " " + one.architecture + ".");

@@ -4,11 +4,13 @@
 #include "adapters/text/characters.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/software/software_calls.hpp"
 #include "messages/protocol/software/catalogue.hpp"
 
 #include <filesystem>
 #include <map>
+#include <ranges>
 
 namespace custos::cli {
 
@@ -129,9 +131,10 @@ result<void> disallow_files(session& s, const allow_arguments& a) {
       }
     }
     if (!is_found)
-      return field_error(errc::not_found, typed,
-                         "no such file is allowed. See `custos software rules`");
+      CUSTOS_CHECK(report_absence(s, "no file " + typed + " is allowed", "rules"));
   }
+  const auto names = std::views::keys(chosen);
+  CUSTOS_CHECK(confirm_deletions(s, object_kind::software_allowance, {names.begin(), names.end()}));
   for (const auto& [name, path] : chosen) {
     CUSTOS_CHECK(change_software_object(s, object_kind::software_allowance, name, nullptr));
     s.say("Removed the allowance " + name + (path.empty() ? "." : " of " + path + "."));
@@ -177,8 +180,7 @@ result<void> unban_package(session& s, const ban_arguments& a) {
     is_found = true;
   }
   if (!is_found)
-    return field_error(errc::not_found, "package",
-                       "there is no ban of " + a.asked.text() + ". See `custos software rules`");
+    return report_absence(s, "there is no ban of " + a.asked.text(), "rules");
   s.say("Removed the ban of " + a.asked.text() + ".");
   if (const auto packages = try_packages(s, a.asked);
       packages && std::ranges::count(*packages, "banned", &protocol::listed_package::state) != 0)
@@ -220,7 +222,9 @@ void add_exception_commands(command_set& commands, CLI::App* group) {
   const auto ban = commands.command(
       group, "ban", "Stop trusting a package, and list the hosts that have run it", ban_package);
   const auto unban = commands.command(group, "unban", "Remove a ban", unban_package);
+  add_yes_flag(disallow.command);
   for (const auto& one : {ban, unban}) {
+    add_yes_flag(one.command);
     one.command->add_option("package", one.arguments.asked.package, "A package or source package")
         ->required()
         ->check(is_given);

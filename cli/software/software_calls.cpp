@@ -1,7 +1,10 @@
 #include "cli/software/software_calls.hpp"
 
 #include "cli/commands.hpp"
+#include "cli/confirm.hpp"
+#include "cli/impact/announcement.hpp"
 #include "messages/protocol/decoded.hpp"
+#include "messages/protocol/preview_request.hpp"
 
 #include <set>
 
@@ -89,6 +92,28 @@ result<void> change_software_object(session& s, object_kind kind, const std::str
   CUSTOS_CHECK(s.without_task());
   CUSTOS_CHECK(s.ask(document.is_null() ? "DELETE" : "PUT",
                      software_objects_path(s, kind, "/" + segment(name)), document));
+  return {};
+}
+
+result<void> confirm_deletions(session& s, object_kind kind,
+                               const std::vector<std::string>& names) {
+  if (names.size() < 2 || s.options().yes)
+    return {};
+  protocol::preview_request changes{{}, std::vector<protocol::previewed_object>()};
+  for (const auto& name : names)
+    changes.erase->push_back({std::string(to_string(kind)), name});
+  const auto request = protocol::encode(changes);
+  const auto impact = impact_of(s, own_authority(s), request);
+  if (!impact.harms_hosts())
+    return {};
+  announce(s, protocol::describe_impact(impact, request, "would"));
+  CUSTOS_CHECK(require_consent(s, "This has the effects above."));
+  s.remarks().has_consent = true;
+  return {};
+}
+
+result<void> report_absence(const session& s, const std::string& finding, const char* list) {
+  s.warn(finding + ". See `custos software " + list + "`");
   return {};
 }
 

@@ -32,6 +32,12 @@ std::optional<std::vector<protocol::listed_package>> try_packages(session& s,
 /// Prints which hosts have run the package.
 result<void> show_who_has_run(session& s, const package_choice& asked);
 
+/// Requires consent before the first of several deletions if together they take keys from a host.
+result<void> confirm_deletions(session& s, object_kind kind, const std::vector<std::string>& names);
+
+/// Warns that there is nothing to delete, and names the command that lists what there is.
+result<void> report_absence(const session& s, const std::string& finding, const char* list);
+
 void add_software_reports(command_set& commands, CLI::App* group);
 void add_catalogue_commands(command_set& commands, CLI::App* group);
 void add_exception_commands(command_set& commands, CLI::App* group);

@@ -3,6 +3,7 @@
 #include "actors/attestation/tpms/trust_index.hpp"
 #include "adapters/crypto/x509_path.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
 #include "adapters/tpm/ek_certificate.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
@@ -21,11 +22,9 @@ constexpr std::size_t fetched_cas_max = 5;
 
 using certificate_chain = std::vector<crypto::certificate>;
 
-/// The address comes from a certificate that nobody has verified yet, so the caller sees it first.
 result<crypto::certificate> download_ca(const session& s, const std::string& address) {
   if (!address.starts_with("http://") && !address.starts_with("https://"))
     return make_error(errc::invalid_argument, "expected an http or https address, not " + address);
-  CUSTOS_CHECK(require_consent(s, "This downloads " + address + " to your machine."));
   s.say("Downloading " + address);
   const int memory = ::memfd_create("certificate", 0);
   const auto file = "/dev/fd/" + std::to_string(memory);
@@ -86,6 +85,10 @@ result<bj::value> fetch_ca(session& s, const std::string& first) {
   certificate_chain chain;
   auto address = first;
   do {
+    // Each further address comes from a certificate that nobody has verified yet.
+    if (!chain.empty())
+      CUSTOS_CHECK(require_consent(s, "This also downloads " + text::printable(address) +
+                                          ", which the last certificate names, to your machine."));
     CUSTOS_TRY(chain.emplace_back(), download_ca(s, address));
     CUSTOS_TRY(const auto entry, add_to_its_entry(s, chain));
     if (!entry.empty())

@@ -5,6 +5,8 @@
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
+#include "cli/deletion.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/warn.hpp"
 #include "messages/protocol/token_requests.hpp"
 
@@ -169,6 +171,10 @@ result<bj::value> rotate_token_key(session& s, const token_key_arguments& a) {
   return s.ask("POST", token_keys(s), protocol::encode(wanted));
 }
 
+result<bj::value> forget_token_key(session& s, const std::string& kid) {
+  return delete_if_there(s, below(token_keys(s), "/" + segment(kid)), "signing key " + kid);
+}
+
 void add_key_commands(command_set& commands, CLI::App* group) {
   const auto [rotate, a] =
       commands.command(group, "rotate", "Create a new signing key on every node", rotate_token_key);
@@ -189,8 +195,10 @@ void add_key_commands(command_set& commands, CLI::App* group) {
           "How long it remains valid for verification afterwards; default: the lifetime of a token")
       ->check(seconds);
   add_shown(commands, group, "keys", "Show the signing keys and their state", token_keys);
-  add_single(commands, group, "forget", "Delete a signing key; its tokens become invalid at once",
-             {"DELETE", token_keys, "Id of the key, as shown by `custos token keys`", "", "kid"});
+  const auto [forget, kid] = commands.command(
+      group, "forget", "Delete a signing key; its tokens become invalid at once", forget_token_key);
+  forget->add_option("kid", kid, "Id of the key, as shown by `custos token keys`")->required();
+  add_yes_flag(forget);
 }
 
 } // namespace

@@ -3,7 +3,8 @@
 #include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
 #include "cli/commands.hpp"
-#include "cli/confirm.hpp"
+#include "cli/deletion.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/trust/trust_files.hpp"
 
 #include <boost/json.hpp>
@@ -21,7 +22,6 @@ struct tpm_trust_arguments {
   std::string name;
   std::string file;
   std::string kind = "ca";
-  bool yes = false; ///< of `remove`
 };
 
 /// One CA or endorsement key.
@@ -33,8 +33,14 @@ result<std::string> path_of_trusted(session& s, const tpm_trust_arguments& a) {
 result<bj::value> add_endorsement_key(session& s, const tpm_trust_arguments& a) {
   CUSTOS_TRY(const auto pem, read_endorsement_key(a.file));
   const bool is_certificate = pem.find("BEGIN CERTIFICATE") != std::string::npos;
-  return s.ask("POST", below(tpm2_path(s), "endorsement-keys"),
-               bj::object{{"name", a.name}, {is_certificate ? "certificate" : "public_key", pem}});
+  CUSTOS_TRY(const auto path, below(tpm2_path(s), "endorsement-keys"));
+  const auto* const form = is_certificate ? "certificate" : "public_key";
+  if (const auto stored = s.ask("GET", path + "/" + segment(a.name));
+      stored && text_in(*stored, is_certificate ? "custos_certificate" : form) == pem) {
+    s.say("Nothing was changed: " + a.name + " already exists with the same content.");
+    return bj::value();
+  }
+  return s.ask("POST", path, bj::object{{"name", a.name}, {form, pem}});
 }
 
 /// A list may be longer than other answers.
@@ -64,7 +70,8 @@ result<bj::value> show_trusted(session& s, const tpm_trust_arguments& a) {
 }
 
 result<bj::value> remove_trusted(session& s, const tpm_trust_arguments& a) {
-  return change_with_consent(s, "DELETE", path_of_trusted(s, a));
+  return delete_if_there(s, path_of_trusted(s, a),
+                         (a.kind == "ca" ? "certificate authority " : "endorsement key ") + a.name);
 }
 
 } // namespace
@@ -92,9 +99,7 @@ void add_trust_commands(command_set& commands) {
     c->add_option("name", a.name, "Its name")->required();
     add_choice(c, "--kind", a.kind, {"ca", "ek"}, "ca: certificate authority; ek: endorsement key");
   }
-  remove.command->add_flag(
-      "--yes", remove.arguments.yes,
-      "Remove it without confirmation, even if hosts cannot attest without it");
+  add_yes_flag(remove.command);
   add_denial_commands(commands, group);
   add_settings_command(commands, group);
 }

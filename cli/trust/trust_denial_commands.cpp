@@ -1,6 +1,7 @@
 // custos trust deny, allow, add-crl: whom to trust no longer.
 
 #include "cli/commands.hpp"
+#include "cli/deletion.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/impact/tpm_makers.hpp"
@@ -101,8 +102,7 @@ result<bj::value> deny_tpm(session& s, const deny_arguments& a) {
 }
 
 result<bj::value> delete_denial(session& s, const std::string& name) {
-
-  return s.ask("DELETE", below(denials(s), "/" + segment(name)));
+  return delete_if_there(s, below(denials(s), "/" + segment(name)), "denial " + name);
 }
 
 struct crl_arguments {
@@ -174,6 +174,7 @@ void add_denial_commands(command_set& commands, CLI::App* group) {
 
   const auto [allow, name] = commands.command(group, "allow", "Delete a denial", delete_denial);
   allow->add_option("name", name, "Name of the denial")->required();
+  add_yes_flag(allow);
 
   const auto [crl, r] = commands.command(
       group, "add-crl",

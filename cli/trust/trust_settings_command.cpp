@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "cli/commands.hpp"
+#include "cli/impact/announcement.hpp"
 #include "messages/configuration/config_settings.hpp"
 
 #include <algorithm>
@@ -22,6 +23,7 @@ public:
   void always(const auto&... setting) { (*this)(setting...); }
   void operator()(std::string_view name, bool, codec::flag, const std::string& help) {
     // Serving hosts or not is more than a setting: `custos cluster enable` and `disable`.
+    // The other one has no effect, and only stored settings have it.
     if (name != "services_enabled" && name != "strict_changes")
       add<std::optional<bool>>(name, help.starts_with("true: ") ? help : "true: " + help);
   }
@@ -96,6 +98,7 @@ void add_settings_command(command_set& commands, CLI::App* group) {
   const auto change = std::make_shared<bj::object>();
   auto* const c = commands.command(group, "settings", "Show or change the settings of attestation",
                                    [change](session& s) { return settings(s, *change); });
+  add_yes_flag(c);
   setting_options options(*c, change);
   const attestation_settings defaults;
   codec::members(options, defaults);

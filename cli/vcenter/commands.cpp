@@ -2,6 +2,7 @@
 
 #include "cli/vcenter/commands.hpp"
 
+#include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/process/output.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -45,9 +46,10 @@ result<void> write_out(const import_arguments& a, const std::string& text) {
     return files::write_output(a.out, as_bytes(text), 0644);
   const byte_view whole = as_bytes(text);
   auto written = files::write_new_output(a.out, {&whole, 1}, 0644);
-  if (!written && written.failure().code == errc::already_exists)
-    return exists_already(a.out);
-  return written;
+  if (written || written.failure().code != errc::already_exists)
+    return written;
+  const auto existing = files::read_text_file(a.out, text.size());
+  return existing && *existing == text ? result<void>() : exists_already(a.out);
 }
 
 /// How many objects each section has, and what no file can do.
@@ -76,11 +78,9 @@ bj::object report_of(const conversion& what) {
 }
 
 result<void> import_settings(cli::session& s, const import_arguments& a) {
-  if (a.out != "-") {
-    CUSTOS_TRY(const auto target, files::find_output(a.out));
-    if (target.exists && !target.is_stream && !a.replace)
-      return exists_already(a.out);
-  }
+  if (a.out == "-" && a.replace)
+    return field_error(errc::invalid_argument, "--replace",
+                       "expected --out with a file to replace");
   CUSTOS_TRY(const auto from, log_in(a.from, std::chrono::seconds(s.options().timeout_s)));
   CUSTOS_TRY(const auto authority, enabled_authority(*from, a.cluster));
   std::string cluster;
