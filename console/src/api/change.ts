@@ -17,10 +17,25 @@ interface Remarks {
 
 let current: ({ headers: Record<string, string> } & Remarks) | undefined;
 
-/** Runs the calls of `work` as one change, and returns the remarks about it. */
-export async function asChange(isConfirmed: boolean, work: () => Promise<unknown>): Promise<Remarks> {
+/** Returns the id by which the guard recognises a line of its question. */
+async function idOf(line: string): Promise<string> {
+  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(line)));
+  return Array.from(digest.slice(0, 8), (octet) => octet.toString(16).padStart(2, "0")).join("");
+}
+
+/**
+ * Runs the calls of `work` as one change, and returns the remarks about it. If the person has answered a
+ * `question` of the guard, the consent covers only that.
+ */
+export async function asChange(
+  isConfirmed: boolean,
+  work: () => Promise<unknown>,
+  question = "",
+): Promise<Remarks> {
   const remarks: Remarks = { warnings: [], cautions: [] };
-  current = { headers: { "Custos-Confirm": isConfirmed ? "yes" : "ask" }, ...remarks };
+  const headers: Record<string, string> = { "Custos-Confirm": isConfirmed ? "yes" : "ask" };
+  if (question) headers["Custos-Shown"] = (await Promise.all(question.split("\n").map(idOf))).join();
+  current = { headers, ...remarks };
   try {
     await work();
     return remarks;

@@ -31,8 +31,9 @@ class Site(unittest.TestCase):
         s.start_cluster()
         s.trust_and_image("web-1")
         for name in ("ann", "dan"):
-            cls.run_as(name, "login", s.custos("admin", "token", name).strip()).check_returncode()
-        s.custos("admin", "remove", "dan")
+            token = s.custos("admin", "token", name, "--role", "administrator")
+            cls.run_as(name, "login", token.strip()).check_returncode()
+        s.custos("admin", "remove", "dan", "--yes")
         s.custos("admin", "add", "audrey", "--read-only", "--out-dir", cls.folder)
         s.stop("n1")  # The verdicts must be on the nodes that stay.
         for host in s.hosts:
@@ -70,13 +71,16 @@ class Site(unittest.TestCase):
         self.assertRegex(done.stdout, r"Hosts +\d attested")
 
     def test_a_quarantine_is_set_and_lifted_in_the_callers_name(self):
-        self.succeed("host", "quarantine", "web-1", "on", "--cluster", "demo")
+        missed = self.run_as("ann", "host", "quarantine", "web-1", "on", "--cluster", "demo")
+        self.assertEqual(missed.returncode, 75, missed.stderr)
+        self.assertIn("n1 has not confirmed", missed.stderr)
+        self.assertEqual(self.run_as("ann", "host", "quarantine", "web-1", "off").returncode, 64)
         self.assertEqual(self.states()["web-1"], "quarantined")
         self.assertEqual(len(json.loads(self.succeed("--json", "host", "list", "--limit", "1").stdout)), 1)
         self.assertNotIn("web-2", self.succeed("host", "list", "--quarantined").stdout)
         self.stack.agent("web-1", "attest", check=False)
         self.assertEqual(self.stack.status_of("web-1")["check"], "host-quarantined")
-        self.succeed("host", "quarantine", "web-1", "off")
+        self.succeed("host", "quarantine", "web-1", "off", "--yes")
         self.stack.agent("web-1", "attest")
         wait_for("a node has recorded ann", lambda: "ann" in self.actors_of("config.put", "hosts/web-1"))
         for host, code in (("nobody", 1), ("../web-1", 1)):
@@ -84,10 +88,11 @@ class Site(unittest.TestCase):
 
     def test_a_boot_is_approved_and_withdrawn(self):
         self.assertIn("web-2", self.succeed("host", "approve").stdout)
-        self.assertIn("custos-host attest", self.succeed("host", "approve", "web-2", "--like").stdout)
+        self.assertIn("custos-host attest",
+                      self.succeed("host", "approve", "web-2", "--like", "--yes").stdout)
         wait_for("web-2 attests", lambda: self.stack.agent("web-2", "attest", check=False).returncode == 0)
         wait_for("a node has recorded ann", lambda: self.actors_of("host.approve", "web-2") == {"ann"})
-        self.assertIn("Withdrawn", self.succeed("host", "approve", "web-2", "--withdraw").stdout)
+        self.assertIn("Withdrawn", self.succeed("host", "approve", "web-2", "--withdraw", "--yes").stdout)
 
     def test_nodes_refuse_callers_without_the_role(self):
         for command in (("status",), ("host", "list"), ("host", "quarantine", "web-1", "on")):
