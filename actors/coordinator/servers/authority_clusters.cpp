@@ -115,16 +115,14 @@ authority_clusters::quarantine(task_ptr run, std::string cluster, std::string ho
   // answer is no reason to fail, because the change is committed.
   const auto effect = (on ? "serve " : "refuse ") + host;
   auto warnings = co_await warn_of_missed_nodes(cluster, effect);
-  if (auto lost = on ? why_reason_is_not_kept(known, decision) : ""; !lost.empty()) {
-    if (nodes.task())
-      add_warning(nodes, lost + ", so this reason is only in the audit log");
-    else
-      warnings.push_back(lost + ", and no coordinator answers, so the reason was not recorded");
-  }
+  if (const auto lost = on ? why_reason_is_not_kept(known, decision) : ""; !lost.empty())
+    add_warning(nodes, lost + (ports_.tasks ? ", so this reason is only in the audit log"
+                                            : ", and no coordinator answers, so the reason was not "
+                                              "recorded"));
   if (on && known.binding.empty() && known.forgotten.empty() && known.quarantined().keys.empty())
-    warnings.push_back("no TPM is known for " + host +
-                       ", so the quarantine covers only this name. Check `custos host list` for "
-                       "the same machine under another one");
+    add_warning(nodes, "no TPM is known for " + host +
+                           ", so the quarantine covers only this name. Check `custos host list` "
+                           "for the same machine under another one");
   if (on && known.has_identities && !known.binding.empty() && known.bound().other_keys.empty())
     if (const auto settings = co_await nodes.read("settings", "settings");
         settings && has_open_enrolment(*settings))
