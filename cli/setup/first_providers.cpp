@@ -176,8 +176,6 @@ result<void> create_first_providers(session& s, const key_server_arguments& a,
   for (const std::string name : {"disk", "root"}) {
     cluster::editable<key_provider> ours;
     ours.set_verbatim(&key_provider::owners, coordinator::default_owners(false));
-    if (name == "root")
-      ours->access.claims["phase"] = {"initramfs"};
     if (a.servers.empty())
       ours->type = provider_type::native;
     const bj::object spec{{"provider", name}, {"custos", ours.document()}};

@@ -44,11 +44,13 @@ register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
       inbox_(std::make_shared<keyprovider::register_inbox>(register_time_ms)),
       self_(std::move(self)),
       instance_(crypto::hex(crypto::random_bytes(keyprovider::key_id_digits / 2))),
-      sender_(std::make_unique<register_sender>(thread_, table_, documents_, std::move(peers),
-                                                instance_)) {
+      table_({}, inbox_->roots()), sender_(std::make_unique<register_sender>(
+                                       thread_, table_, documents_, std::move(peers), instance_)) {
+  inbox_->roots()->set_loading(true);
   thread_.post([this] {
     if (const auto loaded = load(); !loaded)
       log_error("key_register.read_failed", {{"detail", loaded.failure().message}});
+    inbox_->roots()->set_loading(false);
     if (const auto loaded = load_refusals(); !loaded)
       log_error("key_register.read_failed", {{"detail", loaded.failure().message}});
     saved_ = table_.last_change();

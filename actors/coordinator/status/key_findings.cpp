@@ -121,6 +121,15 @@ private:
           key_list(one.name));
       return;
     }
+    if (one.kind == "root_keys") {
+      add("root-keys-open", one.name, one.message, key_list(one.name) + " --kind root");
+      return;
+    }
+    if (one.kind == "machine_keys") {
+      add("machine-keys-shared", one.name, one.message,
+          "custos provider set " + text::shell_word(one.name) + " --machine-group GROUP");
+      return;
+    }
     const auto name = one.object.substr(one.object.find('/') + 1);
     const bool is_provider = one.object.starts_with("key-providers/");
     add("rule-unmatched", is_provider ? name : "", one.message,

@@ -6,6 +6,7 @@
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/gate/unmatched_names.hpp"
 #include "actors/keyprovider/register/lockout.hpp"
+#include "actors/keyprovider/register/open_keys.hpp"
 #include "actors/keyprovider/register/register_table.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/host_identity.hpp"
@@ -317,6 +318,8 @@ async<http::response> list_lockouts(const node_ports& ports, const routed_reques
       for (auto& one : keyprovider::missing_primary_keys(table.counts(), *config))
         page.unmatched.push_back(std::move(one));
       std::ranges::move(keyprovider::unfinished_rotations(table.counts(), *config),
+                        std::back_inserter(page.unmatched));
+      std::ranges::move(keyprovider::keys_left_open(table, *config),
                         std::back_inserter(page.unmatched));
     }
   };

@@ -43,7 +43,16 @@ result<void> check_machine_group(const key_user& user, byte_view context) {
                        text::shell_word(group) + " --add " + text::shell_word(user.host) + "`");
 }
 
-result<void> check_host_owner(const key_user& user, const key_owner& owner) {
+/// Returns the group that owns the keys of virtual machines, if this is such a key and there is
+/// one.
+std::string_view machine_group_for(const key_user& user, byte_view context) {
+  return is_machine_key(context) ? user.provider.owners.machine_group : std::string_view();
+}
+
+result<void> check_host_owner(const key_user& user, const key_owner& owner, byte_view context) {
+  // A machine that was encrypted before its provider had a group can then migrate too.
+  if (!machine_group_for(user, context).empty())
+    return {};
   const auto* const holder = holder_of(user);
   if (owner.id == user.tpm && (holder == nullptr || owner.generation >= holder->first_generation))
     return {};
@@ -53,6 +62,11 @@ result<void> check_host_owner(const key_user& user, const key_owner& owner) {
   };
   if (holder != nullptr && std::ranges::any_of(holder->received, names_owner))
     return {};
+  if (is_machine_key(context))
+    return owner_refusal("the key of this virtual machine belongs to another host (owner " + name +
+                         "); to let machines move between the hosts of a group, an administrator "
+                         "can run `custos provider set " +
+                         text::shell_word(user.provider.name) + " --machine-group GROUP`");
   return owner_refusal("the key belongs to another host (owner " + name +
                        "); if this host should have that host's keys, an administrator can run "
                        "`custos host give-keys " +
@@ -90,12 +104,28 @@ result<std::optional<key_owner>> owner_for_new_key(const key_user& user, byte_vi
                            "host-group set`");
     return maybe_owner({owner_kind::group, group_id(choice->group)});
   }
-  // Virtual machines migrate, so their keys belong to one host only if the caller asks for that.
-  if (choice->kind == owner_kind::shared || (requested.empty() && is_machine_key(context)))
+  if (choice->kind == owner_kind::shared)
     return maybe_owner(key_owner{});
+  if (const auto group = machine_group_for(user, context); !group.empty()) {
+    if (!requested.empty())
+      return owner_refusal("the keys of virtual machines belong to the host group " +
+                           std::string(group) + ", so this one cannot belong to a single host");
+    return maybe_owner({owner_kind::group, group_id(group)});
+  }
   const auto* const holder = holder_of(user);
   return maybe_owner(
       {owner_kind::host, user.tpm, holder == nullptr ? std::uint16_t{0} : holder->generation});
+}
+
+result<std::optional<key_owner>> owner_for_old_key(const key_user& user, byte_view context) {
+  // Nobody could claim a shared key later.
+  if (user.provider.owners.new_keys == "shared")
+    return std::optional<key_owner>();
+  CUSTOS_TRY(auto owner, owner_for_new_key(user, context));
+  // It is unknown where the machine migrates to, so its key must not end up with one host.
+  if (owner && owner->kind == owner_kind::host && is_machine_key(context))
+    owner = key_owner{};
+  return owner;
 }
 
 result<void> check_owner(const key_user& user, const std::optional<key_owner>& owner,
@@ -107,7 +137,7 @@ result<void> check_owner(const key_user& user, const std::optional<key_owner>& o
                          text::shell_word(user.provider.name) + " --unowned open`");
   if (!owner || owner->kind == owner_kind::shared)
     return {};
-  return owner->kind == owner_kind::host ? check_host_owner(user, *owner)
+  return owner->kind == owner_kind::host ? check_host_owner(user, *owner, context)
                                          : check_group_owner(user, *owner);
 }
 

@@ -21,11 +21,15 @@ struct key_user {
   owner_id tpm;
 };
 
-/// Returns the owner of a key that the host creates or claims, or nullopt if the provider assigns
+/// Returns the owner of a key that the host creates, or nullopt if the provider assigns
 /// no owners. `requested` is the caller's choice and may be empty. Fails if the host could not open
 /// the key afterwards, or if some node of the cluster would ignore the owner.
 result<std::optional<key_owner>> owner_for_new_key(const key_user& user, byte_view context,
                                                    std::string_view requested = {});
+
+/// Returns the owner that a rewrap gives to a key without one, or nullopt if it gets none. Fails as
+/// owner_for_new_key() does.
+result<std::optional<key_owner>> owner_for_old_key(const key_user& user, byte_view context);
 
 /// Fails with errc::forbidden unless the host may open a key with this owner and context.
 result<void> check_owner(const key_user& user, const std::optional<key_owner>& owner,

@@ -2,11 +2,13 @@
 // The queue between key requests and the register of keys. A request only appends to it, and never
 // waits for the register. It is thread-safe.
 
+#include "actors/keyprovider/register/unproven_roots.hpp"
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -35,6 +37,7 @@ struct register_note {
   std::int64_t at_ms = 0;    ///< The inbox sets this.
   std::string refusal = {};  ///< The reason why it did not open.
   bool lacks_primary_key = false;
+  bool in_initramfs = false; ///< The host's token has proven that phase.
   friend bool operator==(const register_note&, const register_note&) = default;
 };
 
@@ -50,11 +53,14 @@ public:
   void set_leaving(bool is_leaving);
   std::vector<register_note> take();
   [[nodiscard]] std::uint64_t dropped() const;
+  /// Returns the one part of the register that key requests read.
+  [[nodiscard]] const std::shared_ptr<unproven_roots>& roots() const { return roots_; }
 
 private:
   bool merge_repetition(const register_note& note);
 
   const std::function<std::int64_t()> now_ms_;
+  const std::shared_ptr<unproven_roots> roots_ = std::make_shared<unproven_roots>();
   mutable std::mutex mutex_;
   std::vector<register_note> waiting_;
   std::uint64_t dropped_ = 0;

@@ -189,20 +189,27 @@ own_keys find_own_keys(const register_table& table, const config_snapshot& confi
   std::ranges::sort(found, std::greater(), [](const register_entry* entry) {
     return std::pair(!entry->is_given_up(), entry->seen_ms);
   });
-  const auto needs_initramfs = [&config](const std::string& name) {
-    const auto provider = config.key_providers.find(name);
-    return provider != config.key_providers.end() &&
-           !opens_in_phase(provider->second.access, false);
+  const auto needs_initramfs = [&config](const register_entry& entry) {
+    const auto provider = config.key_providers.find(entry.provider);
+    return has_root_context(entry) || (provider != config.key_providers.end() &&
+                                       !opens_in_phase(provider->second.access, false));
   };
-  found.resize(std::min(found.size(), own_keys_max));
   own_keys out;
+  if (!query.provider.empty())
+    out.has_had_source =
+        !is_given && std::ranges::any_of(found, [&query](const register_entry* entry) {
+          return entry->provider == query.provider &&
+                 (query.owner == "host" ? parse_host_owner(entry->owner_id).has_value()
+                                        : entry->owner_id == query.owner);
+        });
+  found.resize(std::min(found.size(), own_keys_max));
   // Only `get-key NAME` needs a ciphertext. An administrator recovers any other.
   for (const auto* const entry : found)
-    out.keys.push_back(
-        {entry->id, entry->provider,
-         !is_given && is_named_key(query.file) && entry->has_file(query.file) ? entry->ciphertext
-                                                                              : "",
-         may_open_entry(*entry, token, config), is_given, needs_initramfs(entry->provider)});
+    out.keys.push_back({entry->id, entry->provider,
+                        !is_given && is_named_key(query.file) && entry->has_file(query.file)
+                            ? entry->ciphertext
+                            : "",
+                        may_open_entry(*entry, token, config), is_given, needs_initramfs(*entry)});
   const auto group = config.host_groups.find(query.group);
   out.in_group =
       group != config.host_groups.end() && protocol::is_member(group->second, token.host);

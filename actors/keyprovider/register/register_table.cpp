@@ -83,7 +83,7 @@ refused_key refusal_of_note(const register_note& note, const ciphertext_identity
 bool differs_only_in_times(const register_entry& a, const register_entry& b) {
   const auto content = [](const register_entry& e) {
     return std::tie(e.made_ms, e.primary_key, e.owner_id, e.kind, e.name, e.device, e.file,
-                    e.named_files, e.ciphertext);
+                    e.named_files, e.ciphertext, e.root_phase);
   };
   return a.is_given_up() == b.is_given_up() && content(a) == content(b) &&
          (a.opened_ms == 0) == (b.opened_ms == 0);
@@ -103,6 +103,10 @@ bool is_embedded(const register_entry& entry) {
     return false;
   const auto context = crypto::from_base64url(entry.context);
   return context && !embedded_kind(as_text(*context)).empty();
+}
+
+bool is_unproven_root(const register_entry& entry) {
+  return entry.root_phase == root_phases::unproven && has_root_context(entry);
 }
 
 void copy_earlier_label(register_entry& entry, const register_entry& earlier) {
@@ -131,6 +135,13 @@ std::size_t weight_of(const register_entry& entry) {
   for (const auto& file : entry.named_files)
     size += file.size();
   return 1 + size / 1024;
+}
+
+bool has_root_context(const register_entry& entry) {
+  if (entry.kind != "root")
+    return false;
+  const auto context = crypto::from_base64url(entry.context);
+  return context && is_root_volume(*context);
 }
 
 void register_table::add(const register_note& note) {
@@ -164,6 +175,16 @@ void register_table::add(const register_note& note) {
   // being made gives up nothing.
   if (note.what == key_sighting::verified && entry.used_ms == at_ms && is_volume(note.context))
     give_up_replaced_keys(entry);
+  if (is_root_volume(note.context)) {
+    const bool is_exempt = roots_->contains(entry.provider, entry.host);
+    const bool proves = note.what == key_sighting::opened && note.in_initramfs;
+    // A key that replaces an unproven one is opened by the same initramfs.
+    entry.root_phase = proves      ? root_phases::proven
+                       : is_exempt ? root_phases::unproven
+                                   : root_phases::required;
+    if (proves && is_exempt)
+      mark_roots_proven(entry);
+  }
   merge(entry, place.entry);
   if (place.change == 0)
     inherit_disk_label(place, entry, true);
@@ -198,6 +219,18 @@ void register_table::give_up_replaced_keys(const register_entry& current) {
       auto replaced = other;
       replaced.given_up_ms = current.used_ms;
       replace(next->second, std::move(replaced), true);
+    }
+}
+
+void register_table::mark_roots_proven(const register_entry& opened) {
+  const auto prefix = opened.host + "/";
+  for (auto next = rows_.lower_bound(prefix);
+       next != rows_.end() && next->first.starts_with(prefix); ++next)
+    if (const auto& other = next->second.entry;
+        other.provider == opened.provider && is_unproven_root(other)) {
+      auto proven = other;
+      proven.root_phase = root_phases::proven;
+      replace(next->second, std::move(proven), true);
     }
 }
 
@@ -310,6 +343,11 @@ std::size_t register_table::move(const register_move& wanted, std::int64_t now_m
 
 void register_table::replace(row& place, register_entry&& entry, bool is_local) {
   auto& key = keys_[entry.id];
+  // The new entry is counted first, because a key request may read the list in between.
+  if (is_unproven_root(entry))
+    roots_->count(entry.provider, entry.host, true);
+  if (is_unproven_root(place.entry))
+    roots_->count(place.entry.provider, place.entry.host, false);
   if (place.change != 0) {
     count(place.entry, false);
     by_change_.erase(place.change);

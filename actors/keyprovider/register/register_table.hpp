@@ -7,6 +7,7 @@
 #include "messages/protocol/keyprovider/use_table.hpp"
 
 #include <map>
+#include <memory>
 #include <set>
 #include <unordered_map>
 
@@ -23,6 +24,9 @@ inline constexpr std::int64_t repeated_sighting_ms = 60'000;
 /// Returns how many times the entry counts towards a limit.
 std::size_t weight_of(const register_entry& entry);
 
+/// Returns whether this is the key of a root volume. A host can give any key the kind "root".
+bool has_root_context(const register_entry& entry);
+
 /// The numbers of entries, by provider.
 using primary_key_counts = std::map<std::string, registered_keys>;
 
@@ -37,7 +41,10 @@ public:
   };
   using row_map = std::map<std::string, row, std::less<>>;
 
-  explicit register_table(register_limits limits = {}) : limits_(limits) {}
+  /// The table keeps `roots` up to date, and no other table may have it.
+  explicit register_table(register_limits limits = {}, std::shared_ptr<unproven_roots> roots =
+                                                           std::make_shared<unproven_roots>())
+      : limits_(limits), roots_(std::move(roots)) {}
 
   /// Records what this node has seen. A limit keeps new entries out and never removes one.
   void add(const register_note& note);
@@ -63,6 +70,7 @@ public:
   [[nodiscard]] const row_map& rows() const { return rows_; }
   [[nodiscard]] key_history history_of(const std::string& id) const;
   [[nodiscard]] const primary_key_counts& counts() const { return counts_; }
+  [[nodiscard]] const unproven_roots& roots() const { return *roots_; }
   /// Returns the ciphertexts that did not open on this node. They are not sent to other nodes.
   [[nodiscard]] const refused_keys& refusals() const { return refusals_; }
   /// Adds a refusal that was read from the disk.
@@ -85,12 +93,15 @@ private:
   void apply_late_disk_label(const register_entry& earlier);
   /// A volume has one key at a time, so this gives up the host's other keys for the same volume.
   void give_up_replaced_keys(const register_entry& current);
+  /// Records that the host's initramfs has proven its phase, in all its root keys of this provider.
+  void mark_roots_proven(const register_entry& opened);
   /// Returns whether the note gives up a key whose entry must stay as it is. A host repeats such
   /// notes, and may give up the key of a virtual machine only after another host has taken it over.
   [[nodiscard]] bool is_void_giving_up(const register_note& note, const row* known) const;
   void count(const register_entry& entry, bool adds);
 
   register_limits limits_;
+  std::shared_ptr<unproven_roots> roots_;
   row_map rows_;
   std::map<std::uint64_t, const row*> by_change_;
   std::unordered_map<std::string, known_key> keys_; ///< By id.

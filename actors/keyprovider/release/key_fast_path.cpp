@@ -1,5 +1,6 @@
 #include "actors/keyprovider/release/key_fast_path.hpp"
 
+#include "actors/keyprovider/gate/kept_days.hpp"
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "actors/keyprovider/release/login_token.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
@@ -90,6 +91,11 @@ result<key_released> key_fast_path::release_opened(gated_call& call, const key_t
                                                    const bytes& ciphertext,
                                                    const crypto::secret_bytes& key,
                                                    std::int64_t now) {
+  // Every opened key leaves here, and its context has been authenticated.
+  if (!call.who.in_initramfs && is_root_volume(what.context))
+    CUSTOS_CHECK(deps_.key_register
+                     ? deps_.key_register->roots()->check_exempt(call.provider->name, call.who.host)
+                     : result<void>(root_key_refusal()));
   auto unrevoked = unrevoked_id(call, what.parsed.identity, key);
   if (!unrevoked)
     register_refusal(call, {ciphertext, what.context}, unrevoked.failure());
@@ -138,8 +144,15 @@ result<void> key_fast_path::register_key(const gated_call& call, key_sighting wh
                              (owner_of(identity) || new_owner.empty() || new_owner == "shared");
   if (item.label.empty())
     item.label = call.label;
-  return deps_.key_register->add({what, call.who.host, std::move(id), std::move(item.ciphertext),
-                                  std::move(item.context), std::move(item.label), is_up_to_date});
+  register_note note{what,
+                     call.who.host,
+                     std::move(id),
+                     std::move(item.ciphertext),
+                     std::move(item.context),
+                     std::move(item.label),
+                     is_up_to_date};
+  note.in_initramfs = call.who.in_initramfs;
+  return deps_.key_register->add(std::move(note));
 }
 
 void key_fast_path::register_refusal(const gated_call& call, rewrap_item item,

@@ -97,7 +97,8 @@ public:
                                       const bytes& context, const crypto::secret_bytes& key,
                                       bool to_host, std::int64_t now);
   /// Counts the use of the primary key and returns the opened key in a JWE for the host. Fails if
-  /// the key is revoked or the JWE cannot be made.
+  /// the key is revoked, if it is a root disk's and the host is not in its initramfs, or if the JWE
+  /// cannot be made.
   result<key_released> release_opened(gated_call& call, const key_to_open& what,
                                       const bytes& ciphertext, const crypto::secret_bytes& key,
                                       std::int64_t now);

@@ -21,13 +21,12 @@ bool is_present(const ciphertext_identity& identity, const std::string& primary_
   return identity.primary_key_id == primary_key_id && owner_of(identity) == owner;
 }
 
-/// A key keeps its owner. A key without one gets the owner that a new key of this host would get,
-/// unless the provider shares its keys: nobody could claim the key after that.
+/// A key keeps its owner, if it has one.
 result<std::optional<key_owner>>
 owner_after_rewrap(const key_user& user, const ciphertext_identity& identity, byte_view context) {
-  if (const auto owner = owner_of(identity); owner || user.provider.owners.new_keys == "shared")
+  if (const auto owner = owner_of(identity))
     return owner;
-  return owner_for_new_key(user, context);
+  return owner_for_old_key(user, context);
 }
 
 /// Returns a record for each key that got its owner in this call.

@@ -171,8 +171,8 @@ virt-admin daemon-log-filters '1:libvirt.domain 4:*'""")
         self.restart_service(with_limit("service", "RENEW_SECONDS", "serve"))
         self.addCleanup(self.restart_service)
         self.host.run("virsh start db-1; virsh destroy db-1")
-        s.custos("provider", "set", "machines", "--machines", "web-*")
-        self.addCleanup(s.custos, "provider", "set", "machines", "--machines", "db-*")
+        s.custos("provider", "set", "machines", "--machines", "web-*", "--yes")
+        self.addCleanup(s.custos, "provider", "set", "machines", "--machines", "db-*", "--yes")
         # The secrets are still there, but the hook asks a node.
         self.assertIn("no key for db-1", self.host.run("virsh start db-1", check=False).stderr)
         wait_for("the secrets are removed", lambda: self.secrets() == 0)
@@ -211,7 +211,8 @@ virsh managedsave db-1; virsh managedsave-dumpxml db-1 >/run/managed.xml""")
                          .stdout.split(), ["tuesday", "monday"])
         run("virsh managedsave db-1; virsh managedsave-define db-1 /run/managed.xml")  # as it was before
         keys = s.custos("--output", "json", "provider", "retire-check", "machines", check=False).stdout
-        s.custos("provider", "retire", "machines", "--force", "--key", json.loads(keys)[0]["primary_key_id"])
+        s.custos("provider", "retire", "machines", "--force", "--yes",
+                 "--key", json.loads(keys)[0]["primary_key_id"])
         self.assertIn("no key for db-1", run(f"{HOOK} prepare begin - </run/db-1.xml", check=False).stderr)
         for command in ("virsh start db-1",
                         "virsh checkpoint-delete db-1 backup; virsh destroy db-1; virsh restore /run/saved",

@@ -147,7 +147,7 @@ class Machines(unittest.TestCase):
 
     def test_the_life_of_a_machine(self):
         rule, encrypt = blocks_of("Encrypt a machine", PAGE)
-        live, export, start_elsewhere = blocks_of("Move a machine", PAGE)
+        group, live, export, start_elsewhere = blocks_of("Move a machine", PAGE)
         self.assertEqual([place for place, _ in (rule, encrypt, live, export, start_elsewhere)],
                          ["your machine", "the host", "the host", "the host", "the other host"])
         as_administrator(self.stack, rule[1])
@@ -162,6 +162,7 @@ class Machines(unittest.TestCase):
         self.define_as_earlier_releases_did()
         self.a.run(export[1])
         wait_for("the first host has removed the secrets", lambda: not self.secrets_of(self.a))
+        as_administrator(self.stack, group[1].replace("'host-*'", "a,b"))
         self.b.run(start_elsewhere[1])
         self.boots(self.b)
         self.migrates(live[1])

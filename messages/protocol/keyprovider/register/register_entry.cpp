@@ -47,6 +47,15 @@ void merge_named_files(std::vector<std::string>& into, const std::vector<std::st
   into.resize(std::min(into.size(), named_files_max));
 }
 
+/// A proof outweighs an earlier release's record, which outweighs a first sighting by this release.
+/// An entry without a provider is empty or forgotten, and has no phase.
+std::int64_t merged_root_phase(const register_entry& a, const register_entry& b) {
+  if (a.provider.empty() || b.provider.empty())
+    return a.provider.empty() ? b.root_phase : a.root_phase;
+  const auto [low, high] = std::minmax(a.root_phase, b.root_phase);
+  return high >= root_phases::proven ? high : low;
+}
+
 result<void> read_register_parameter(register_query& out, const std::string& name,
                                      const std::string& value) {
   if (name == "limit") {
@@ -121,6 +130,7 @@ void merge(register_entry& into, const register_entry& other) {
   using e = register_entry;
   if (other.made_ms != 0 && (into.made_ms == 0 || other.made_ms < into.made_ms))
     into.made_ms = other.made_ms;
+  into.root_phase = merged_root_phase(into, other);
   take_later_group(into, other, &e::provider);
   take_later_group(into, other, &e::opened_ms);
   take_later_group(into, other, &e::seen_ms);

@@ -20,6 +20,15 @@ inline constexpr const char* register_copies_path = "/keys/v1/register-copies";
 /// Returns whether the text is a whole key id.
 bool is_key_id(std::string_view text);
 
+/// The values of register_entry::root_phase.
+struct root_phases {
+  /// An earlier release has recorded the key, so the host's initramfs may never have had to prove
+  /// its phase.
+  static constexpr std::int64_t unproven = 0;
+  static constexpr std::int64_t required = 1; ///< The key has never opened outside an initramfs.
+  static constexpr std::int64_t proven = 2;   ///< The host has opened a root key in its initramfs.
+};
+
 /// What one host has done with one key. Only calls of that host change it. Each group of members
 /// has its own time, so that nodes can merge their versions in any order.
 struct register_entry {
@@ -50,6 +59,8 @@ struct register_entry {
   std::string context;        ///< base64url
   std::string ciphertext_primary_key;
 
+  std::int64_t root_phase = root_phases::unproven; ///< Only the key of a root volume has it.
+
   [[nodiscard]] bool is_forgotten() const { return forgotten_ms >= seen_ms; }
   /// Returns whether the host has stopped using the key. The entry keeps its ciphertext, so that a
   /// host cannot destroy that copy, and counts again when the host uses it.
@@ -65,7 +76,8 @@ struct register_entry {
 BOOST_DESCRIBE_STRUCT(register_entry, (),
                       (host, id, provider, made_ms, opened_ms, seen_ms, forgotten_ms, given_up_ms,
                        used_ms, primary_key, owner_id, named_ms, kind, name, device, filed_ms, file,
-                       named_files, copy_rank, ciphertext, context, ciphertext_primary_key))
+                       named_files, copy_rank, ciphertext, context, ciphertext_primary_key,
+                       root_phase))
 inline bool keeps_empty(const register_entry& /*entry*/, const void* /*member*/) {
   return false;
 }

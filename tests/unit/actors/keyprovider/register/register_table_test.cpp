@@ -1,5 +1,6 @@
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/register/lockout.hpp"
+#include "actors/keyprovider/register/open_keys.hpp"
 #include "actors/keyprovider/register/register_listing.hpp"
 #include "actors/keyprovider/release/sealing.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
@@ -29,6 +30,22 @@ protected:
     return {what, host, id_of(key), ciphertext, {}, encode_key_label(label), true, now_ms};
   }
 
+  void add_root(key_sighting what, const std::string& host, int key, bool in_initramfs = false) {
+    auto one = note(what, host, key);
+    one.context = to_bytes(std::string("root:0b8f2f0e-5c1d-4a57-9a53-3d2b1c6e7f80"));
+    one.in_initramfs = in_initramfs;
+    table.add(one);
+  }
+  /// Returns the entry as an earlier release stores and sends it.
+  [[nodiscard]] register_entry earlier_form(const std::string& host, int key) const {
+    auto out = entry(host, key);
+    out.root_phase = root_phases::unproven;
+    return out;
+  }
+  [[nodiscard]] bool is_exempt(const std::string& host) const {
+    return table.roots().check_exempt("vault", host).ok();
+  }
+
   [[nodiscard]] register_page list(const register_query& query = {}) const {
     return list_register(table, config, query);
   }
@@ -45,6 +62,45 @@ protected:
 };
 
 } // namespace
+
+TEST_F(register_table_test, a_host_cannot_exempt_its_own_root_key) {
+  table.add(note(key_sighting::made, "db", 1, "pk-1", {"root", "labelled by the host", ""}));
+  add_root(key_sighting::made, "db", 2);
+  add_root(key_sighting::verified, "db", 3);
+  table.forget(id_of(2), "", now_ms);
+  add_root(key_sighting::verified, "db", 2);
+  EXPECT_FALSE(is_exempt("db"));
+  register_table other;
+  for (const auto& [position, row] : table.rows())
+    other.receive(row.entry);
+  EXPECT_TRUE(other.roots().all().empty());
+}
+
+TEST_F(register_table_test, an_old_root_key_is_exempt_until_its_initramfs_has_proven_itself) {
+  auto provider = std::make_shared<key_provider>();
+  config.key_providers.set("vault", provider);
+  add_root(key_sighting::made, "db", 1);
+  add_root(key_sighting::made, "web", 2);
+  const auto earlier = earlier_form("db", 1);
+  table.receive(earlier);
+  EXPECT_TRUE(is_exempt("db"));
+  EXPECT_FALSE(is_exempt("web"));
+  EXPECT_EQ(keys_left_open(table, config).at(0).kind, "root_keys");
+  provider->access.claims["phase"] = {"initramfs"};
+  EXPECT_TRUE(keys_left_open(table, config).empty());
+
+  add_root(key_sighting::opened, "db", 1);
+  add_root(key_sighting::made, "db", 3);
+  table.forget(id_of(1), "", now_ms);
+  EXPECT_TRUE(is_exempt("db")) << "the same initramfs opens the key that replaced the old one";
+  add_root(key_sighting::made, "db", 4);
+  add_root(key_sighting::opened, "db", 4, true);
+  EXPECT_FALSE(is_exempt("db"));
+  table.receive(earlier);
+  table.receive(earlier_form("db", 3));
+  table.forget(id_of(4), "", now_ms);
+  EXPECT_FALSE(is_exempt("db"));
+}
 
 TEST_F(register_table_test, a_host_changes_only_its_own_entry) {
   table.add(note(key_sighting::made, "db", 1, "pk-1", {"disk", "/dev/vdb", "/keys/a"}));
