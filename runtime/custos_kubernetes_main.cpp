@@ -33,16 +33,14 @@ void log_call(std::string_view method, std::string_view uid, const error* failur
        {"outcome", failure != nullptr ? failure->message : "ok"}});
 }
 
-/// The plug-in stores nothing, so it cannot know what came before settings that were changed.
+/// The plug-in stores nothing, so only the register of keys shows what came before settings that
+/// were changed.
 std::vector<std::string> earlier_sources(const plugin_options& options) {
   const plugin_options usual;
   if (!options.also_open.empty() ||
       (options.provider == usual.provider && options.host_group == usual.host_group))
     return options.also_open;
-  std::cerr << "custos-kubernetes: warning: keys of any provider and group are opened. Set "
-               "also-open to all that this cluster has had, such as "
-            << key_source_name(options.provider, options.host_group) << "\n";
-  return {any_key_source};
+  return {registered_key_sources};
 }
 
 int serve(const plugin_options& options) {
@@ -90,8 +88,9 @@ int main(int argc, char** argv) try {
   app.option("--host-group", options.host_group,
              "Host group of this cluster's control-plane hosts, which owns new keys")
       ->check(object_name_check());
-  app.option("--also-open", options.also_open,
-             "Every PROVIDER:GROUP that this cluster has had; set it if you change either of them")
+  app.option(
+         "--also-open", options.also_open,
+         "Every PROVIDER:GROUP that this cluster has had; default: those that this host has used")
       ->check(key_source_check());
   add_service_options(app, options.service);
   if (const auto code = app.parse(argc, argv))

@@ -42,16 +42,8 @@ int serve(const transit_options& options) {
     const auto names = client_names(options.programs);
     if (!names)
       return log_failure("", names.failure());
-    for (const auto& name : *names) {
+    for (const auto& name : *names)
       service.register_client(name);
-      // Earlier releases did not record what a program has had, and its data must still open.
-      if (const auto record = read_client(options.programs, name);
-          record && std::ranges::count(record->also_open, any_key_source) != 0)
-        log_warning("transit.any_source",
-                    {{"client", name},
-                     {"detail", "it opens keys of any provider and group. Limit that with "
-                                "`custos-transit add NAME --replace --also-open`"}});
-    }
   };
   return run_service("custos-transit", options.service,
                      {.addresses = options.listen,

@@ -24,16 +24,29 @@ bool is_from(const keyprovider::kek_ciphertext& key, const key_owner& owner,
              std::string_view source) {
   const auto colon = source.find(':');
   if (source.substr(0, colon) != key.identity.provider)
-    return source == any_key_source;
+    return false;
   if (colon == std::string_view::npos)
     return owner.kind == owner_kind::host;
   return owner.kind == owner_kind::group &&
          owner.id == keyprovider::group_id(source.substr(colon + 1));
 }
 
+/// Returns whether this host has created or opened a key of the program from the same source.
+result<bool> has_had_source(const keyprovider::kek_ciphertext& key, const key_owner& owner,
+                            const keyring_settings& settings, const agent_call& agent) {
+  const boost::json::object query{
+      {"context", crypto::base64url(as_bytes(settings.context))},
+      {"provider", key.identity.provider},
+      {"owner", owner.kind == owner_kind::host ? "host" : to_string(owner)}};
+  CUSTOS_TRY(auto response, agent({{"op", "own-keys"}, {"query", query}}));
+  CUSTOS_TRY(const auto answer, response.optional_boolean("has_had_source"));
+  // Nodes of an earlier release cannot answer, and the data must stay readable until their upgrade.
+  return answer.value_or(true);
+}
+
 /// Any admitted host could have created a shared key, and could then forge values with it.
 result<void> check_key_is_ours(const keyprovider::kek_ciphertext& key,
-                               const keyring_settings& settings) {
+                               const keyring_settings& settings, const agent_call& agent) {
   const auto owner = keyprovider::owner_of(key.identity);
   if (!keyprovider::check_context(key, as_bytes(settings.context)) || !owner ||
       owner->kind == owner_kind::shared)
@@ -42,6 +55,11 @@ result<void> check_key_is_ours(const keyprovider::kek_ciphertext& key,
   if (matches(key_source_name(settings.provider, settings.host_group)) ||
       std::ranges::any_of(settings.also_open, matches))
     return {};
+  if (std::ranges::count(settings.also_open, registered_key_sources) != 0) {
+    CUSTOS_TRY(const bool is_known, has_had_source(key, *owner, settings, agent));
+    if (is_known)
+      return {};
+  }
   return make_error(
       errc::invalid_argument,
       "the ciphertext has a provider or owner that this program has not had. If the data is its "
@@ -57,7 +75,7 @@ std::string key_source_name(const std::string& provider, const std::string& host
 
 bool is_key_source(std::string_view text) {
   const auto colon = text.find(':');
-  return text == any_key_source ||
+  return text == registered_key_sources ||
          (is_object_name(text.substr(0, colon)) && is_object_name(text.substr(colon + 1)));
 }
 
@@ -147,7 +165,7 @@ result<keyring::sealing_key> keyring::generate() {
   CUSTOS_TRY(auto response, agent_(request));
   CUSTOS_TRY(auto ciphertext, response.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(const auto parsed, keyprovider::parse_ciphertext(ciphertext));
-  CUSTOS_CHECK(check_key_is_ours(parsed, settings_)); // Never seal what could not open.
+  CUSTOS_CHECK(check_key_is_ours(parsed, settings_, agent_)); // Never seal what could not open.
   CUSTOS_CHECK(remember(ciphertext, response));
   return sealing_key{std::move(ciphertext),
                      keyprovider::primary_key_name(parsed.identity.primary_key_id)};
@@ -177,7 +195,7 @@ result<crypto::secret_ptr> keyring::key_for(byte_view ciphertext) {
 
 result<crypto::secret_ptr> keyring::request_key(byte_view ciphertext) {
   CUSTOS_TRY(const auto parsed, keyprovider::parse_ciphertext(ciphertext));
-  CUSTOS_CHECK(check_key_is_ours(parsed, settings_));
+  CUSTOS_CHECK(check_key_is_ours(parsed, settings_, agent_));
   const boost::json::object request{{"op", "decrypt"},
                                     {"provider", parsed.identity.provider},
                                     {"ciphertext", crypto::base64url(ciphertext)},

@@ -23,12 +23,12 @@ inline constexpr std::size_t openings_in_flight_max = 16;
 /// A node that still reports the previous primary key within this time is assumed to lag.
 inline constexpr std::int64_t rotation_settles_s = 600;
 
-/// The source of a program whose earlier providers and groups were never recorded.
-inline constexpr const char* any_key_source = "*";
+/// Stands for the providers and groups that the register of keys shows for a program on this host.
+inline constexpr const char* registered_key_sources = "*";
 
 /// Returns "PROVIDER:GROUP", or "PROVIDER" for keys that the host owns.
 std::string key_source_name(const std::string& provider, const std::string& host_group);
-/// Returns whether the text has one of those forms, or is any_key_source.
+/// Returns whether the text has one of those forms, or is registered_key_sources.
 bool is_key_source(std::string_view text);
 
 struct keyring_settings {

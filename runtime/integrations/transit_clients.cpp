@@ -7,6 +7,7 @@
 #include "adapters/files/secret_file.hpp"
 #include "adapters/octets/fields.hpp"
 
+#include <algorithm>
 #include <iostream>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -66,6 +67,26 @@ result<void> write_client_token(const new_client& wanted, const crypto::secret_b
   return {};
 }
 
+/// Returns whether the program has the given settings, and the given file has its token.
+bool is_added_already(const new_client& wanted, const client_record& record) {
+  const auto is_opened = [&record](const std::string& source) {
+    return std::ranges::count(record.also_open, source) != 0 ||
+           source == key_source_name(record.provider, record.host_group);
+  };
+  std::error_code unreadable;
+  if ((!wanted.provider.empty() && wanted.provider != record.provider) ||
+      (!wanted.host_group.empty() && wanted.host_group != record.host_group) ||
+      !std::ranges::all_of(wanted.also_open, is_opened) ||
+      !fs::is_regular_file(wanted.token_file, unreadable))
+    return false;
+  auto line = files::read_text_file(wanted.token_file, client_record_bytes_max);
+  if (!line)
+    return false;
+  const auto digest = crypto::sha256(as_bytes(std::string_view(*line).substr(0, line->find('\n'))));
+  crypto::wipe(line->data(), line->size());
+  return crypto::equal(record.token_sha256, digest);
+}
+
 } // namespace
 
 result<client_record> read_client(const fs::path& folder, std::string_view name) {
@@ -88,6 +109,10 @@ result<void> add_client(const fs::path& folder, const new_client& wanted) {
   auto existing = read_client(folder, wanted.name);
   if (!existing && existing.failure().code != errc::not_found)
     return existing.failure();
+  if (existing && !wanted.replace && is_added_already(wanted, *existing)) {
+    std::cerr << wanted.name << " is already added: " << client_summary(*existing) << ".\n";
+    return {};
+  }
   if (existing && !wanted.replace)
     return field_error(errc::already_exists, wanted.name,
                        "this program already has a token; use --replace to create a new one");
@@ -114,11 +139,12 @@ result<void> add_client(const fs::path& folder, const new_client& wanted) {
 result<void> remove_client(const fs::path& folder, const std::string& name) {
   const auto file = client_file(folder, name);
   ::mkdir(removed_clients(folder).c_str(), 0700); // A failure shows in the next step.
-  if (::rename(file.c_str(), client_file(removed_clients(folder), name).c_str()) != 0)
-    return errno == ENOENT && ::access(file.c_str(), F_OK) != 0
-               ? field_error(errc::not_found, name,
-                             "there is no such program; see `custos-transit list`")
-               : files::disk_error("cannot delete", file);
+  if (::rename(file.c_str(), client_file(removed_clients(folder), name).c_str()) != 0) {
+    if (errno != ENOENT || ::access(file.c_str(), F_OK) == 0)
+      return files::disk_error("cannot delete", file);
+    std::cerr << "There is no program " << name << ". See `custos-transit list`.\n";
+    return {};
+  }
   CUSTOS_CHECK(files::sync_folder(folder));
   std::cerr << "Removed " << name << ". To decrypt its data, add it again under the same name.\n";
   return {};
@@ -145,7 +171,8 @@ result<void> list_clients(const fs::path& folder) {
       std::cout << name << ": " << client_summary(*record) << "\n";
       for (const auto& source : record->also_open)
         std::cerr << "  also opens keys of "
-                  << (source == any_key_source ? "any provider and group; see --also-open" : source)
+                  << (source == registered_key_sources ? "the sources that this host has used"
+                                                       : source)
                   << "\n";
     } else {
       outcome = record.failure();

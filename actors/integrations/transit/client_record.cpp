@@ -29,7 +29,7 @@ result<client_record> decode_client_record(std::string_view text) {
   CUSTOS_TRY(out.host_group, o.string("host_group", object_name_bytes_max));
   CUSTOS_TRY(out.token_sha256, o.hex("token_sha256", sizeof(crypto::sha256_digest)));
   if (format == 1)
-    out.also_open = {any_key_source};
+    out.also_open = {registered_key_sources};
   CUSTOS_TRY(const auto sources, o.array("also_open", key_sources_max, true));
   for (const auto& source : sources) {
     CUSTOS_TRY(out.also_open.emplace_back(), source.as_string(client_record_bytes_max));

@@ -113,14 +113,14 @@ class Site(unittest.TestCase):
             restart_service()
             reencrypt()
             for key in old:
-                s.custos("key", "revoke", key)
+                s.custos("key", "revoke", key, "--yes")
 
         def retire_primary_key():
             old = rotate(s, provider)
             wait_for("the service has a new key", lambda: write_and_read() or any(
                 one["current"] for one in keys()))
             reencrypt()
-            s.custos("provider", "retire", provider, "--key", old, "--force")
+            s.custos("provider", "retire", provider, "--key", old, "--force", "--yes")
 
         seed = int(os.environ.get("CUSTOS_SEED", "1"))
         steps = [restart_service, restart_program, replace_keys, replace_keys, retire_primary_key]

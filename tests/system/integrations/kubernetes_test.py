@@ -116,7 +116,7 @@ echo $! >pid""")
 
         self.on["cp-1"].run(blocks("Encrypt Kubernetes secrets")[2])
         self.assertNotIn(old.encode(), self.stored())
-        self.stack.custos("provider", "retire", "kubernetes", "--key", old, "--force")
+        self.stack.custos("provider", "retire", "kubernetes", "--key", old, "--force", "--yes")
         self.wait_logged("cp-2", "kubernetes.ready", 2)
         self.restart_server("cp-2")
         self.assert_reads("cp-2")

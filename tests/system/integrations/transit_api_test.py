@@ -131,6 +131,35 @@ class TransitApi(unittest.TestCase):
         self.assertEqual((status, text.split()[-2:]), (400, ["--also-open", "transit"]))
         self.assertEqual(self.call("decrypt/k", add("--also-open", "transit"), ciphertext=sealed)[0], 200)
 
+    def test_a_program_without_a_record_of_its_sources_opens_only_those_that_it_has_used(self):
+        def use(group, form):
+            """The first format has no sources. Nor has custos-kubernetes, which works in the same way."""
+            file = self.folder / "programs" / f"{self.name}.json"
+            record = {**json.loads(file.read_text()), "format": form, "host_group": group}
+            record.pop("also_open", None)
+            file.write_text(json.dumps(record))
+            return self.ok("encrypt/k", plaintext="YQ==")["ciphertext"]
+
+        for group in ("former", "foreign", "current"):
+            self.stack.custos("host-group", "create", group, "--hosts", "web-1")
+        former, foreign = use("former", 2), use("foreign", 2)
+        use("current", 1)
+        for key in self.stack.custos_json("key", "list", "--search", self.name):
+            if key["owner"] == "group:foreign":  # Now it is like a key that another host has made.
+                self.stack.custos("key", "forget", key["id"], "--yes")
+        self.assertEqual(self.call("decrypt/k", ciphertext=former)[0], 200)
+        status, text = self.call("decrypt/k", ciphertext=foreign)
+        self.assertEqual((status, text.split()[-2:]), (400, ["--also-open", "transit:GROUP"]))
+
+    def test_a_repeated_add_or_remove_changes_nothing(self):
+        file = self.folder / "repeated"
+        tokens = [(self.transit("add", "repeated", "--token-file", file).returncode, file.read_text())
+                  for _ in range(2)]
+        self.assertEqual(tokens, [(0, tokens[0][1])] * 2)
+        other = self.transit("add", "repeated", "--token-file", file, "--provider", "other")
+        self.assertIn("--replace", other.stderr)
+        self.assertEqual([self.transit("remove", "repeated").returncode for _ in range(2)], [0, 0])
+
     def test_tokens_are_replaced_and_removed_at_once(self):
         sealed = self.ok("encrypt/k", plaintext="YQ==")["ciphertext"]
         for wrong in ("", self.name, self.token[:-1], f"../programs/{self.token}"):
@@ -205,7 +234,7 @@ class TransitApi(unittest.TestCase):
         self.ok("encrypt/k", plaintext="", key_version=first)
         self.assertEqual(self.call("encrypt/k", plaintext="", convergent_encryption="true")[0], 400)
         [entry] = self.stack.custos_json("key", "list", "--search", self.name)
-        self.stack.custos("key", "revoke", entry["id"])
+        self.stack.custos("key", "revoke", entry["id"], "--yes")
         wait_for("the service has a new key", lambda: version() != first)
 
     def test_add_warns_of_a_group_that_lacks_the_host(self):

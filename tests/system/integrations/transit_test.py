@@ -95,7 +95,7 @@ class Transit(Site):
         host.run("systemctl restart custos-transit vault")
         self.wait_unsealed(host)
         host.run("cp secrets.enc.yaml old.yaml; sops rotate -i secrets.enc.yaml")
-        self.stack.custos("provider", "retire", "transit", "--key", old, "--force")
+        self.stack.custos("provider", "retire", "transit", "--key", old, "--force", "--yes")
         host.run("systemctl restart custos-transit vault")
         self.wait_unsealed(host)
         self.assertEqual(host.run("sops decrypt secrets.enc.yaml").stdout, SECRETS)
