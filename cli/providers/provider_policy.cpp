@@ -16,6 +16,8 @@ namespace {
 using cluster::member_name;
 
 constexpr std::string_view unset = "default";
+constexpr std::string_view claim_names[] = {"image_version", "ima",    "phase", "secure_boot",
+                                            "software",      "status", "tpm"};
 
 /// A member of "custos", and the option that sets it. The request is a partial provider, whose
 /// values the nodes judge, so it is built from the names of the members and not as a struct.
@@ -41,7 +43,7 @@ const policy_member list_members[] = {
     {member_name(&key_provider::access), member_name(&access_rule::claims), "--claim",
      "Only tokens with this claim: secure_boot=true, ima=true, status=affirming, "
      "image_version=12.8, phase=initramfs, tpm=maker, software=packaged. Repeat a claim to accept "
-     "several values; none: any token"},
+     "several values. Other claims stay as they are; NAME=none drops one claim, and none all"},
 };
 
 const policy_member number_members[] = {
@@ -68,22 +70,40 @@ const policy_member owner_members[] = {
      "Who can open a new key: host (the host that created it), group:NAME (a host group) or shared "
      "(every host that the provider admits); default for a new provider: host"},
     {member_name(&key_provider::owners), member_name(&owner_rule::machine_group), "--machine-group",
-     "Limit the keys of virtual machines to this host group; none: every admitted host"},
+     "Host group that owns the keys of virtual machines, so that they can migrate; none: each "
+     "belongs to its host"},
     {member_name(&key_provider::owners), member_name(&owner_rule::refuse_unowned), "--unowned",
      "What to do with a ciphertext that has no owner: open it for every admitted host, or refuse "
      "it"},
 };
 
-result<bj::value> claims_of(const std::vector<std::string>& claims) {
-  bj::object out;
-  for (const auto& text : is_cleared(claims) ? std::vector<std::string>() : claims) {
+/// Returns the current claims, with each one that the options name replaced or dropped.
+result<bj::value> claims_of(const std::vector<std::string>& options, const bj::value& current) {
+  bj::object given;
+  for (const auto& text : options) {
+    if (text == cleared)
+      continue;
     const auto split = text.find('=');
     if (split == 0 || split == std::string::npos || split + 1 == text.size())
-      return field_error(errc::invalid_argument, "--claim", "expected NAME=VALUE, got " + text);
-    auto& list = out[text.substr(0, split)];
-    if (!list.is_array())
-      list = bj::array();
-    list.get_array().emplace_back(text.substr(split + 1));
+      return field_error(errc::invalid_argument, "--claim",
+                         "expected NAME=VALUE, NAME=none or none, got " + text);
+    given.emplace(text.substr(0, split), bj::array())
+        .first->value()
+        .get_array()
+        .emplace_back(text.substr(split + 1));
+  }
+  const bool drops_all = std::ranges::count(options, cleared) != 0;
+  auto out = !drops_all && current.is_object() ? current.get_object() : bj::object();
+  for (const auto& claim : given) {
+    const auto& values = claim.value().get_array();
+    const std::string name(claim.key());
+    if (std::ranges::count(values, bj::value(cleared)) == 0)
+      out[name] = values;
+    else if (values.size() > 1)
+      return field_error(errc::invalid_argument, "--claim",
+                         "expected either " + name + "=none or values of " + name);
+    else if (out.erase(name) == 0 && std::ranges::count(claim_names, name) == 0)
+      return field_error(errc::invalid_argument, "--claim", "there is no claim " + name);
   }
   return bj::value(std::move(out));
 }
@@ -150,9 +170,9 @@ result<bj::object> provider_policy::extension(const bj::object& present) const {
   };
   for (const auto& m : list_members)
     if (const auto& list = lists_.at(m.flag); !list.empty()) {
-      CUSTOS_TRY(part_of(m)[m.name], m.name == member_name(&access_rule::claims)
-                                         ? claims_of(list)
-                                         : bj::value(list_of(list)));
+      auto& member = part_of(m)[m.name];
+      CUSTOS_TRY(member, m.name == member_name(&access_rule::claims) ? claims_of(list, member)
+                                                                     : bj::value(list_of(list)));
     }
   for (const auto& m : number_members)
     if (const auto& text = numbers_.at(m.flag); !text.empty())

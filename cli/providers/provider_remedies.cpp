@@ -7,6 +7,7 @@
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <string_view>
 #include <utility>
@@ -18,17 +19,6 @@ using json::text_of;
 
 namespace {
 
-/// " --claim status=affirming --claim status=warning", of all claims.
-std::string claim_options(const bj::object& claims) {
-  std::string out;
-  for (const auto& [name, values] : claims)
-    if (const auto* const list = values.if_array())
-      for (const auto& value : *list)
-        if (const auto* const text = value.if_string())
-          out += " --claim " + text::shell_word(std::string(name).append("=").append(*text));
-  return out;
-}
-
 /// The texts of a list of the rule, and one more.
 std::string list_with(const bj::object& access, std::string_view list, const std::string& added) {
   std::string out;
@@ -37,30 +27,47 @@ std::string list_with(const bj::object& access, std::string_view list, const std
   return text::shell_word(out + added);
 }
 
-/// A rule is made wider by what the host has. A claim that its token lacks cannot be accepted: the
-/// others are kept.
+/// A claim is there to keep such a host out, so the remedy is to make the host meet it. Only a
+/// claim that chooses among equally good hosts is widened.
+std::string remedy_of_claim(const std::string& claim, const bj::object& refusal,
+                            const bj::object& access) {
+  const auto host = text::shell_operand(text_of(refusal, "host"));
+  const auto value = text_of(refusal, "value");
+  auto accepted = json::texts_of(json::object_of(access, "claims"), claim);
+  const auto accepts = [&accepted](std::string_view one) {
+    return std::ranges::count(accepted, one) != 0;
+  };
+  if (claim == "software")
+    return value.empty() ? "custos-host software on" : "custos software list " + host;
+  if (claim == "secure_boot" && accepts("true"))
+    return "boot the host with UEFI Secure Boot on, then custos host " +
+           std::string(value.empty() ? "attest " : "approve ") + host;
+  if (value.empty())
+    return "custos host attest " + host;
+  if (claim == "status" && accepts("affirming"))
+    return "custos host verdict " + host + ", then fix its findings";
+  if (claim == "ima" && accepts("true"))
+    return "boot the host with IMA, then export and import its image with --ima-log";
+  if (claim == "tpm" && accepts("maker"))
+    return "custos trust add-ca, with the CA of the TPM's maker, then custos host attest " + host;
+  if (claim == "tpm" && value == "token")
+    return "custos trust add-ek " + host;
+  accepted.push_back(value);
+  auto out = "custos provider set " + text::shell_word(text_of(refusal, "provider"));
+  for (const auto& one : accepted)
+    out.append(" --claim ").append(text::shell_word(std::string(claim).append("=").append(one)));
+  return out;
+}
+
+/// Returns the command that adds the host's image or name to the rule, or a claim's remedy.
 std::string wider_rule(const std::string& field, const bj::object& refusal,
                        const bj::object& access) {
   const auto set = "custos provider set " + text::shell_word(text_of(refusal, "provider"));
-  const auto value = text_of(refusal, "value");
   if (field == "/access/images")
-    return set + " --images " + list_with(access, "images", value);
+    return set + " --images " + list_with(access, "images", text_of(refusal, "value"));
   if (field == "/access/hosts")
     return set + " --hosts " + list_with(access, "hosts", text_of(refusal, "host"));
-  if (field == "/access/claims/software")
-    return value.empty() ? "custos-host software on"
-                         : "custos software list " + text::shell_operand(text_of(refusal, "host"));
-  const auto claim = field.substr(field.rfind('/') + 1);
-  auto claims = json::object_of(access, "claims");
-  if (value.empty()) {
-    claims.erase(claim);
-    return set + (claims.empty() ? " --claim none" : claim_options(claims));
-  }
-  auto& accepted = claims[claim];
-  if (!accepted.is_array())
-    accepted = bj::array();
-  accepted.get_array().emplace_back(value);
-  return set + claim_options(claims);
+  return remedy_of_claim(field.substr(field.rfind('/') + 1), refusal, access);
 }
 
 /// Returns the command that replaces a name which matches nothing by the nearest one.

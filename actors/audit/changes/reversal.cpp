@@ -61,7 +61,6 @@ struct restoring_option {
   std::string_view absent = {};
 };
 
-// `--claim` is missing because it replaces all claims, and a record has only those that changed.
 constexpr restoring_option provider_options[] = {
     {"access.images", "--images", true},
     {"access.hosts", "--hosts", true},

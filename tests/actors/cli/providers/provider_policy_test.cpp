@@ -41,4 +41,16 @@ TEST(provider_policy, mentions_a_lifted_rule_and_passes_on_unknown_members) {
                           "rotation":{"interval_days":0}})"));
 }
 
+TEST(provider_policy, changes_only_the_claims_that_are_named) {
+  const auto claims_after = [](const char* options) {
+    return request_of(options, R"({"access":{"claims":{"phase":["initramfs"],"tpm":["maker"]}}})")
+        .at_pointer("/access/claims");
+  };
+  EXPECT_EQ(claims_after("--claim status=affirming --claim tpm=listed --claim tpm=token"),
+            bj::parse(R"({"phase":["initramfs"],"tpm":["listed","token"],"status":["affirming"]})"));
+  EXPECT_EQ(claims_after("--claim tpm=none --claim ima=none"),
+            bj::parse(R"({"phase":["initramfs"]})"));
+  EXPECT_EQ(claims_after("--claim none --claim ima=true"), bj::parse(R"({"ima":["true"]})"));
+}
+
 } // namespace custos::cli::provider_policy_tests

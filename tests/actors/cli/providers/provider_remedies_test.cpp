@@ -26,15 +26,18 @@ TEST(provider_remedy, makes_the_rule_wider_and_keeps_what_it_has) {
   EXPECT_EQ(remedy(R"({"check": "gate-access", "field": "/access/hosts", "value": "web-7"})",
                    R"({"host_patterns": ["db-*"]})"),
             "custos provider set disk --hosts web-7");
-  const auto* const claims = R"({"claims": {"ima": ["true"], "status": ["affirming"]}})";
-  EXPECT_EQ(remedy(R"({"check": "gate-access", "field": "/access/claims/status",
-                       "value": "warning"})",
-                   claims),
-            "custos provider set disk --claim ima=true --claim status=affirming "
-            "--claim status=warning");
-  EXPECT_EQ(remedy(R"({"check": "gate-access", "field": "/access/claims/ima", "value": ""})",
-                   R"({"claims": {"ima": ["true"]}})"),
-            "custos provider set disk --claim none");
+}
+
+TEST(provider_remedy, never_gives_up_a_claim_that_the_host_should_meet) {
+  const auto* const claims = R"({"claims": {"ima": ["true"], "status": ["affirming"],
+                                            "secure_boot": ["true"], "tpm": ["maker"]}})";
+  for (const auto* const unmet :
+       {R"(status", "value": "warning)", R"(ima", "value": "false)", R"(secure_boot", "value": ")",
+        R"(secure_boot", "value": "false)", R"(tpm", "value": "token)", R"(tpm", "value": ")"}) {
+    std::string refusal = R"({"check": "gate-access", "field": "/access/claims/)";
+    refusal.append(unmet).append(R"("})");
+    EXPECT_FALSE(remedy(refusal.c_str(), claims).contains("provider set")) << unmet;
+  }
 }
 
 TEST(provider_remedy, names_the_command_that_deletes_a_denial) {
