@@ -5,6 +5,7 @@
 #include "actors/coordinator/history/host_history.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/images/image_retirement.hpp"
+#include "actors/coordinator/keys/unowned_keys.hpp"
 #include "actors/coordinator/people/credentials.hpp"
 #include "actors/coordinator/people/key_list_calls.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
@@ -49,6 +50,7 @@ later<void> follow_rekey(const rooms& in) {
 /// Unused images are looked for once an hour.
 constexpr unsigned rounds_per_retirement = 240;
 constexpr std::int64_t binding_round_interval_s = 3600;
+constexpr std::int64_t owner_round_interval_s = 3600;
 /// Metrics alone do not need the members to be asked as often as listeners to events do.
 constexpr std::int64_t poll_for_metrics_interval_s = 60;
 
@@ -105,6 +107,11 @@ void rounds::run() {
     if (!std::exchange(is_completing_bindings_, true))
       start_on_actor(in_, complete_bindings());
   }
+  if (std::abs(now - owners_followed_at_) >= owner_round_interval_s &&
+      !std::exchange(is_following_owners_, true)) {
+    owners_followed_at_ = now;
+    start_on_actor(in_, follow_owners());
+  }
 }
 
 /// The nodes may have been away when a key was withdrawn, or may have been restored since. Every
@@ -123,6 +130,12 @@ later<void> rounds::repeat_listed_withdrawals() {
   const auto owners = co_await follow_key_lists(in_);
   for (const auto& owner : owners)
     co_await repeat_withdrawal(owner);
+}
+
+later<void> rounds::follow_owners() {
+  for (const auto& cluster : in_.authorities.ids())
+    co_await close_unowned_keys(in_, cluster);
+  is_following_owners_ = false;
 }
 
 later<void> rounds::complete_bindings() {

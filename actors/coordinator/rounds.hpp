@@ -51,12 +51,15 @@ private:
   later<void> repeat_withdrawal(std::string name);
   later<void> repeat_listed_withdrawals();
   later<void> complete_bindings();
+  later<void> follow_owners();
 
   const rooms& in_;
   unsigned count_ = 0;
   std::int64_t bindings_completed_at_;
   std::set<std::string> failed_withdrawals_; ///< The names whose last attempt has failed.
   bool is_completing_bindings_ = false;
+  std::int64_t owners_followed_at_ = 0;
+  bool is_following_owners_ = false;
   std::map<std::string, std::set<std::string>> hosts_with_all_keys_; ///< By cluster.
 };
 

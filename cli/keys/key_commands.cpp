@@ -1,12 +1,11 @@
 #include "cli/keys/key_commands.hpp"
 
-#include "actors/coordinator/api/documents.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
-#include "cli/confirm.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/keys/key_views.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/warn.hpp"
@@ -33,7 +32,6 @@ using protocol::key_row;
 namespace {
 
 constexpr std::size_t typed_key_id_digits_min = 8;
-constexpr std::size_t hosts_of_lost_keys_named_max = 10;
 
 struct key_list_arguments {
   keyprovider::register_query query;
@@ -45,7 +43,6 @@ struct one_key_arguments {
   std::string host;
   std::string reason;
   std::string out;
-  bool yes = false;
 };
 
 bool wants_key_json(const session& s) {
@@ -285,20 +282,13 @@ result<bj::value> change_key(session& s, const std::string& id, const std::strin
   return bj::value(describe(answer.get_object()));
 }
 
-error key_change_not_confirmed() {
-  return field_error(errc::invalid_argument, "--yes", "not confirmed, so nothing has changed");
-}
-
 result<bj::value> revoke_key(session& s, const one_key_arguments& a) {
   const auto key = read_registered_key(s, a.id);
-  // With --yes, a whole id from the audit log works even if the register does not have it.
-  if (!key && !(a.yes && keyprovider::is_key_id(a.id) && key.failure().code == errc::not_found))
+  // A whole id from the audit log works even if the register does not have it.
+  if (!key && !(keyprovider::is_key_id(a.id) && key.failure().code == errc::not_found))
     return key.failure();
   const auto id = key ? key->id : a.id;
   const auto what = key ? users_of_key(*key) : "not in the register";
-  if (!a.yes && can_prompt(s))
-    CUSTOS_CHECK(prompt(s, "No node will release this key any more: " + what + ".",
-                        key_change_not_confirmed()));
   return change_key(s, id, "revoke", bj::object{{"reason", a.reason}}, [&](const bj::object& done) {
     std::string out = "Key ";
     out.append(id).append(" (").append(what);
@@ -324,15 +314,13 @@ result<bj::value> unrevoke_key(session& s, const one_key_arguments& a) {
 }
 
 result<bj::value> forget_key(session& s, const one_key_arguments& a) {
-  CUSTOS_TRY(const auto key, read_registered_key(s, a.id));
+  const auto found = read_registered_key(s, a.id);
+  if (!found && found.failure().code == errc::not_found && found.failure().field == "id")
+    return wants_key_json(s) ? bj::value(bj::object{{"id", a.id}, {"forgotten", 0}})
+                             : bj::value("The register has no key " + a.id + ".");
+  CUSTOS_CHECK(found);
+  const auto& key = *found;
   const auto& id = key.id;
-  const auto warning = "This deletes the register's copy of the ciphertext " +
-                       (a.host.empty() ? "for " + users_of_key(key) : "of " + a.host) +
-                       ", and cannot be reversed.";
-  if (!a.yes && !can_prompt(s))
-    return field_error(errc::invalid_argument, "--yes", warning + " Add --yes to confirm");
-  if (!a.yes)
-    CUSTOS_CHECK(prompt(s, warning, key_change_not_confirmed()));
   return change_key(s, id, "forget", bj::object{{"host", a.host}}, [&](const bj::object& done) {
     if (json::number_of(done, "forgotten") == 0)
       return "The register has no entry of this key for " + a.host + ".";
@@ -377,40 +365,6 @@ void add_key_list_command(command_set& commands, CLI::App* group) {
 
 } // namespace
 
-std::string keys_lost_with(session& s, const std::string& provider,
-                           const std::string& primary_key) {
-  keyprovider::register_query query;
-  query.provider = provider;
-  query.primary_key = primary_key;
-  std::set<std::string> warnings;
-  const auto entries = read_key_entries(s, query, warnings);
-  if (!entries)
-    return "The register cannot tell which keys are lost with this primary key: " +
-           entries.failure().message + ".";
-  std::set<std::string> ids;
-  std::set<std::string> hosts;
-  for (const auto& entry : key_rows_of(*entries)) {
-    if (entry.primary_key != primary_key || entry.current)
-      continue;
-    ids.insert(entry.id);
-    hosts.insert(entry.host);
-  }
-  auto gap = warnings.empty() ? "" : "The register is incomplete: " + *warnings.begin() + ".";
-  if (ids.empty())
-    return gap;
-  std::size_t unnamed = 0;
-  for (; hosts.size() > hosts_of_lost_keys_named_max; ++unnamed)
-    hosts.erase(std::prev(hosts.end()));
-  std::string out = "Retiring this primary key makes ";
-  out.append(std::to_string(ids.size()))
-      .append(ids.size() == 1 ? " registered key" : " registered keys");
-  out.append(" unusable, on ").append(coordinator::joined(hosts));
-  if (unnamed != 0)
-    out.append(" and ").append(std::to_string(unnamed)).append(" more");
-  out.append(". See `custos key list --primary-key ").append(text::shell_word(primary_key));
-  return out.append(gap.empty() ? "`." : "`. ").append(gap);
-}
-
 void add_key_commands(command_set& commands) {
   auto* const group = commands.group("key", "The keys of hosts: list, recover and revoke them");
   add_key_list_command(commands, group);
@@ -424,14 +378,15 @@ void add_key_commands(command_set& commands) {
       commands, group, "revoke", "Make the nodes refuse one key, whichever host asks", revoke_key);
   revoke->add_option("--reason", v.reason,
                      "Reason, which is shown in refusals and in the audit log");
-  revoke->add_flag("--yes", v.yes, "Do not ask, and accept an id that the register does not have");
-  add_one_key_command(commands, group, "unrevoke", "Let the nodes release a revoked key again",
-                      unrevoke_key);
+  add_yes_flag(revoke);
+  add_yes_flag(add_one_key_command(commands, group, "unrevoke",
+                                   "Let the nodes release a revoked key again", unrevoke_key)
+                   .command);
   const auto [forget, f] =
       add_one_key_command(commands, group, "forget",
                           "Remove a key that is no longer used from the register", forget_key);
   forget->add_option("--host", f.host, "Remove only this host's entry");
-  forget->add_flag("--yes", f.yes, "Do not ask");
+  add_yes_flag(forget);
 }
 
 std::vector<std::string> volumes_to_bind_again(session& s, const std::string& host) {

@@ -9,10 +9,6 @@ namespace custos::cli {
 /// Adds `custos key list`, `show`, `recover`, `revoke`, `unrevoke` and `forget`.
 void add_key_commands(command_set& commands);
 
-/// Returns a warning that says which registered keys are lost with an old primary key, or that this
-/// is unknown. It is empty if the register is complete and has no key under it.
-std::string keys_lost_with(session& s, const std::string& provider, const std::string& primary_key);
-
 /// Returns a sentence for each volume of a host that a hand-over of its keys does not open by
 /// itself.
 std::vector<std::string> volumes_to_bind_again(session& s, const std::string& host);

@@ -2,16 +2,13 @@
 
 #include "cli/providers/key_owner_commands.hpp"
 
-#include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
-#include "cli/confirm.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/missed_keys.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/keys/key_commands.hpp"
 #include "cli/readable.hpp"
-#include "messages/key_owner.hpp"
 
 #include <boost/json.hpp>
 
@@ -26,43 +23,7 @@ struct give_keys_arguments {
   std::string to;
   bool move = false;
   bool undo = false;
-  bool yes = false;
 };
-
-/// Counts the registered keys of a host that a host owns. The keys of groups and shared keys do
-/// not move.
-result<std::size_t> count_movable_keys(session& s, const std::string& host) {
-  std::size_t count = 0;
-  for (std::string after;;) {
-    auto path = "/kms/keys?limit=1000&host=" + segment(host);
-    if (!after.empty())
-      path.append("&after=").append(segment(after));
-    CUSTOS_TRY(const auto answer, s.ask("GET", below(own_authority(s), path)));
-    const auto& page = json::object_in(answer);
-    for (const auto& entry : json::array_of(page, "entries"))
-      if (parse_host_owner(json::text_of(json::object_in(entry), "owner_id")))
-        ++count;
-    auto next = json::text_of(page, "next");
-    if (next <= after)
-      return count;
-    after = std::move(next);
-  }
-}
-
-/// Tells how many keys the first host loses. It fails only if a person at a terminal disagrees.
-result<void> announce_move(session& s, const give_keys_arguments& a) {
-  if (!a.move || s.options().output == "json")
-    return {};
-  const auto count = count_movable_keys(s, a.from);
-  if (!count)
-    s.warn("the keys that move could not be counted: " + count.failure().message);
-  else if (*count > 0)
-    s.say("This moves " + std::to_string(*count) +
-          (*count == 1 ? " registered key from " : " registered keys from ") + a.from + " to " +
-          a.to + "; see `custos key list --host " + text::shell_word(a.from) + "`.");
-  return require_consent(s,
-                         a.from + " loses all of its own keys, including that of its root disk.");
-}
 
 std::string handover_summary(const give_keys_arguments& a, bool changed) {
   if (a.undo)
@@ -73,7 +34,6 @@ std::string handover_summary(const give_keys_arguments& a, bool changed) {
 }
 
 result<bj::value> give_keys_to_host(session& s, const give_keys_arguments& a) {
-  CUSTOS_CHECK(announce_move(s, a));
   CUSTOS_TRY(auto answer, s.ask("POST", below(judged_hosts(s), "/" + segment(a.to) + "/keys"),
                                 bj::object{{"from", a.from}, {"move", a.move}, {"undo", a.undo}}));
   warn_of_missed_keys(s, answer, a.from, a.to);
@@ -112,7 +72,7 @@ void add_key_owner_commands(command_set& commands) {
       "Take all of these keys from the first host, including the key of its root disk");
   give->add_flag("--undo", a.undo, "Reverse an earlier hand-over between the two hosts")
       ->excludes(move);
-  give->add_flag("--yes", a.yes, "Do not ask at a terminal, even if hosts lose their keys");
+  add_yes_flag(give);
 
   add_single(commands, group, "admit",
              "Admit a member of the trusted cluster while enrolment is closed, by binding it to "

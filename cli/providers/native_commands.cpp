@@ -1,11 +1,9 @@
 // custos provider rotate, retire, confirm-backup: the primary keys of providers.
 
 #include "actors/keyprovider/native_keys.hpp"
-#include "adapters/text/printable.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/commands.hpp"
-#include "cli/confirm.hpp"
-#include "cli/keys/key_commands.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/providers/native_confirmation.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/warn.hpp"
@@ -74,7 +72,6 @@ struct key_arguments {
   std::string key;
   std::uint32_t days = keyprovider::idle_days_default;
   bool force = false;
-  bool yes = false;
 };
 
 result<void> rotate_primary_key(session& s, const std::string& name) {
@@ -87,16 +84,9 @@ result<void> rotate_primary_key(session& s, const std::string& name) {
 }
 
 result<bj::value> retire_primary_key(session& s, const key_arguments& a) {
-  const auto loss = text::printable(a.force ? keys_lost_with(s, a.name, a.key) : "");
-  if (!loss.empty())
-    CUSTOS_CHECK(require_consent(s, loss));
-  auto answer =
-      s.ask("DELETE", below(own_providers(s),
-                            "/" + segment(a.name) + "/primary-keys/" + segment(a.key) +
-                                (a.force ? "?force=true" : "?days=" + std::to_string(a.days))));
-  if (answer && !loss.empty() && s.options().yes)
-    warn(loss);
-  return answer;
+  return s.ask("DELETE", below(own_providers(s),
+                               "/" + segment(a.name) + "/primary-keys/" + segment(a.key) +
+                                   (a.force ? "?force=true" : "?days=" + std::to_string(a.days))));
 }
 
 } // namespace
@@ -136,10 +126,12 @@ void add_primary_key_commands(command_set& commands, CLI::App* group) {
       ->required();
   add_number(retire, "--days", k.days, 1U, keyprovider::idle_days_max,
              "Number of days for which no host may have needed the key");
-  retire->add_flag(
-      "--force", k.force,
-      "Delete the key even if hosts need it: everything still encrypted under it is lost");
-  retire->add_flag("--yes", k.yes, "With --force: do not ask at a terminal");
+  retire
+      ->add_flag(
+          "--force", k.force,
+          "Delete the key even if hosts need it: everything still encrypted under it is lost")
+      ->excludes("--days");
+  add_yes_flag(retire);
 
   const auto [confirm, b] = commands.command(
       group, "confirm-backup",

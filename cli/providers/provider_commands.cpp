@@ -3,14 +3,13 @@
 #include "actors/coordinator/providers/provider_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "adapters/text/printable.hpp"
 #include "cli/commands.hpp"
-#include "cli/confirm.hpp"
 #include "cli/earlier/unowned_providers.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/providers/provider_policy.hpp"
 #include "cli/warn.hpp"
-#include "messages/causes.hpp"
 #include "messages/configuration/member_name.hpp"
 #include "messages/key_owner.hpp"
 
@@ -188,22 +187,24 @@ void warn_of_missing_groups(session& s, const bj::object& body) {
   }
 }
 
-/// Returns whether the member "custos" of a provider admits only hosts that it names.
-bool limits_host_names(const bj::object& extension) {
-  const auto access = cluster::decode_object<key_provider>(extension).access;
-  return !access.hosts.empty() || !access.host_patterns.empty() || !access.host_groups.empty();
-}
-
 result<void> create_provider(session& s, const provider_arguments& a) {
   CUSTOS_TRY(const auto body, a.native ? native_spec(a) : kmip_spec(a));
   CUSTOS_TRY(const auto answer, post_provider(s, body, a));
   s.show(answer);
 
   warn_of_missing_groups(s, body);
-  if (a.native)
+  // The provider may have existed before this command.
+  const auto info = s.ask("GET", below(contract_providers(s), "/" + segment(a.name)));
+  const auto shown = info ? json::object_in(*info) : bj::object();
+  const auto is_backed_up = [](const bj::value& key) {
+    return json::is_true(json::object_in(key), "backed_up");
+  };
+  if (a.native &&
+      std::ranges::none_of(json::array_of(json::object_of(shown, "custos"), "primary_keys"),
+                           is_backed_up))
     warn("the provider gives out no keys until its primary key is in a backup. Run `custos backup "
          "create`.");
-  else if (a.primary_key.empty())
+  else if (!a.native && a.primary_key.empty() && json::text_of(shown, "master_key_id").empty())
     s.say("next: client-certificate or csr, trust-server, then rotate");
   return {};
 }
@@ -217,22 +218,14 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
     body["key_server"] = std::move(server);
   if (!a.primary_key.empty())
     body["master_key_id"] = a.primary_key;
-  bool was_limited = false;
-
   if (a.policy.given() || !a.device.empty()) {
     CUSTOS_TRY(const auto info, s.ask("GET", path));
     const auto& current = json::object_of(json::object_in(info), "custos");
-    was_limited = limits_host_names(current);
     CUSTOS_TRY(body["custos"], extension_of(a, current));
   }
   if (body.empty())
     return field_error(errc::invalid_argument, "provider set", "expected something to change");
   CUSTOS_TRY(auto answer, s.ask("PATCH", path, body));
-  if (const auto& sent = json::object_of(body, "custos");
-      was_limited && sent.contains(cluster::member_name(&key_provider::access)) &&
-      !limits_host_names(sent))
-    warn("The provider " + a.name +
-         " now admits any host, whatever its name or group. Its other rules still apply.");
   warn_of_missing_groups(s, body);
   return answer;
 }
@@ -255,13 +248,14 @@ void add_primary_key(command_set& commands, CLI::App* group) {
   c->add_option("--id", k.primary_key, "Unique identifier of an existing key");
 }
 
-struct delete_provider_arguments {
-  std::string name;
-  bool yes = false;
-};
-
-result<bj::value> delete_provider(session& s, const delete_provider_arguments& a) {
-  return change_with_consent(s, "DELETE", below(contract_providers(s), "/" + segment(a.name)));
+result<bj::value> delete_provider(session& s, const std::string& name) {
+  CUSTOS_TRY(const auto providers, contract_providers(s));
+  auto answer = s.ask("DELETE", providers + "/" + segment(name));
+  if (answer || answer.failure().code != errc::not_found)
+    return answer;
+  CUSTOS_CHECK(s.ask("GET", providers)); // It may be the cluster that does not exist.
+  s.say("There is no provider " + text::printable(name) + ".");
+  return bj::value();
 }
 
 /// Options of the key servers, for create and set.
@@ -308,9 +302,8 @@ void add_provider_commands(command_set& commands) {
       "Delete a provider. Its keys stay on the key servers; those of a native provider remain only "
       "in backups, and for `custos undo`",
       delete_provider);
-  remove->add_option("name", d.name, "Name of the provider")->required();
-  remove->add_flag("--yes", d.yes,
-                   "Delete it without confirmation, even if hosts have keys from it");
+  remove->add_option("name", d, "Name of the provider")->required();
+  add_yes_flag(remove);
   add_single(commands, group, "status", "Show the provider's key servers as every node sees them",
              {"GET", own_providers, "Name of the provider", "/status"});
   add_provider_trust_commands(commands, group);

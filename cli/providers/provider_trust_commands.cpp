@@ -6,6 +6,7 @@
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/quoted.hpp"
 #include "cli/commands.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/trust/trust_files.hpp"
 #include "messages/configuration/config_codec.hpp"
@@ -51,10 +52,13 @@ result<bj::value> end_rotation(session& s, const provider_trust_arguments& a) {
 }
 
 result<bj::value> request_certificate(session& s, const provider_trust_arguments& a) {
-  CUSTOS_TRY(const auto made,
-             s.ask("POST", below(contract_providers(s),
-                                 "/" + segment(a.name) + "/client-certificate/csr")));
-  return give_pem(s, member_or_all(made, "csr"), a.out);
+  const auto path = below(contract_providers(s), "/" + segment(a.name) + "/client-certificate/csr");
+  // A new request would end the key of the pending one, which a CA may be signing.
+  auto request = s.ask("GET", path);
+  if (!request && request.failure().code == errc::not_found)
+    request = s.ask("POST", path);
+  CUSTOS_CHECK(request);
+  return give_pem(s, member_or_all(*request, "csr"), a.out);
 }
 
 result<bj::value> use_client_certificate(session& s, const provider_trust_arguments& a) {
@@ -176,17 +180,22 @@ void add_client_certificate(command_set& commands, CLI::App* group) {
   add_file(c, "--private-key", a.private_key,
            "PEM file: private key of the certificate, if it was made elsewhere")
       ->needs("--certificate");
-  add_file(c, "--out", a.out, "PEM file for the certificate; default: standard output");
+  auto* const out =
+      add_file(c, "--out", a.out, "PEM file for the certificate; default: standard output")
+          ->excludes(given);
   auto* const promote =
       c->add_flag("--promote", a.promote,
                   "Replace the current certificate with the next one, once every node has used it")
           ->excludes(generate)
-          ->excludes(given);
+          ->excludes(given)
+          ->excludes(out);
   c->add_flag("--force", a.force, "Promote it even if nodes have not used it")->needs(promote);
   c->add_flag("--drop-next", a.drop_next, "Delete the next certificate")
       ->excludes(generate)
       ->excludes(given)
-      ->excludes(promote);
+      ->excludes(promote)
+      ->excludes(out);
+  add_yes_flag(c);
 }
 
 } // namespace
@@ -231,10 +240,12 @@ result<bj::value> set_client_certificate(session& s, const std::string& provider
 void add_provider_trust_commands(command_set& commands, CLI::App* group) {
   const auto [csr, r] = commands.command(
       group, "csr",
-      "Create a signing request for the provider's client certificate, with a new key",
+      "Create a signing request for the provider's client certificate with a new key, or show the "
+      "pending one",
       request_certificate);
   csr->add_option("name", r.name, "Name of the provider")->required();
   add_file(csr, "--out", r.out, "PEM file; default: standard output");
+  add_yes_flag(csr);
 
   add_client_certificate(commands, group);
 

@@ -62,7 +62,15 @@ public:
   }
   result<bytes> seal_password(const std::string& provider,
                               const crypto::secret_bytes& password) override {
-    return sealed(password, cluster::password_use(provider));
+    const auto use = cluster::password_use(provider);
+    // The stored text is returned for the same password, so that setting it again changes nothing.
+    const auto snapshot = node_.config->load();
+    if (const auto found = snapshot->key_providers.find(provider);
+        found != snapshot->key_providers.end())
+      if (const auto stored = node_.store->seals()->open(found->second.password, use);
+          stored && crypto::equal(stored->reveal_secret(), password.reveal_secret()))
+        return found->second.password.sealed;
+    return sealed(password, use);
   }
   result<std::size_t> match_private_key(const std::string& provider, const std::string& pem,
                                         const std::vector<bytes>& sealed_keys) override {

@@ -97,6 +97,9 @@ async<planned_handover> plan_handover(cluster_nodes nodes, key_giver from, owner
   if (from.tpm == to) {
     const key_owner own{owner_kind::host, to, from.generation.value_or(0)};
     keys.entries.insert(regained_entry(to_string(own), to));
+  } else if (is_handed_over(from, *giver.after, *receiver.after, kind)) {
+    out.owners = owners_in(reversal_of(from.tpm, *receiver.after).dropped);
+    co_return out;
   } else {
     CUSTOS_CO_TRY(keys, keys_to_give(from, *giver.after, kind));
     finish_giving(*giver.after, keys, kind);

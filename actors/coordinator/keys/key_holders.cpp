@@ -92,6 +92,27 @@ result<given_keys> keys_to_give(const key_giver& giver, const key_holder& holder
   return out;
 }
 
+bool is_handed_over(const key_giver& giver, const key_holder& holder, const key_holder& receiver,
+                    handover_kind kind) {
+  const auto newest = std::max<std::int64_t>(
+      {giver.generation.value_or(0), giver.newest_registered, newest_reported(giver, holder)});
+  if (!giver.are_all_keys_known || newest >= holder.generation)
+    return false;
+  const auto earlier = reversal_of(giver.tpm, receiver);
+  if (kind == handover_kind::copy ? earlier.dropped.empty()
+                                  : earlier.regained.empty() || !holder.received.empty() ||
+                                        holder.first_generation != holder.generation)
+    return false;
+  auto wanted = owners_in(entries_in(holder));
+  for (auto generation = holder.first_generation; generation < holder.generation; ++generation)
+    wanted.push_back(to_string(key_owner{owner_kind::host, giver.tpm, generation}));
+  if (giver.generation)
+    wanted.push_back(to_string(key_owner{owner_kind::host, giver.tpm, *giver.generation}));
+  const auto had = owners_in(entries_in(receiver));
+  return std::ranges::all_of(
+      wanted, [&had](const auto& owner) { return std::ranges::binary_search(had, owner); });
+}
+
 result<void> receive_keys(key_holder& receiver, const received_entries& entries) {
   auto all = entries_in(receiver);
   all.insert(entries.begin(), entries.end());

@@ -27,6 +27,8 @@ struct key_giver {
   std::uint16_t newest_registered = 0;
   bool is_site_restored = false;         ///< The register may then lack its newest keys too.
   std::set<std::uint16_t> reported = {}; ///< The generations that its agent claims to have.
+  std::size_t registered_keys = 0;       ///< The keys in the register that a move takes from it.
+  bool are_all_keys_known = false;       ///< The members above show its newest generation.
 };
 
 enum class handover_kind : std::uint8_t {
@@ -45,6 +47,10 @@ struct given_keys {
 /// Returns the entries for all keys that the giver can open. Fails if there are too many.
 result<given_keys> keys_to_give(const key_giver& giver, const key_holder& holder,
                                 handover_kind kind);
+
+/// Returns whether an earlier hand-over has had this effect, and the giver has made no key since.
+bool is_handed_over(const key_giver& giver, const key_holder& holder, const key_holder& receiver,
+                    handover_kind kind);
 
 /// Adds the entries to a document. Fails if it would have more than received_owners_max.
 result<void> receive_keys(key_holder& receiver, const received_entries& entries);

@@ -1,8 +1,11 @@
 #include "actors/coordinator/keys/key_operations.hpp"
 
 #include "actors/audit/config_change.hpp"
+#include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/keys/key_listing.hpp"
 #include "adapters/http/encoding.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/configuration/editable.hpp"
 
@@ -114,12 +117,52 @@ async<reply> finish_revocation_change(const rooms& in, call& c, bool is_revoked,
   co_return out;
 }
 
+/// Returns the entries of the call's key, for one host or for all.
+async<keyprovider::register_page> entries_of_key(const call& c, std::string host) {
+  keyprovider::register_query query;
+  query.id = c.at("id");
+  query.host = std::move(host);
+  auto nodes = c.nodes;
+  nodes.work_for(nullptr); // A task would repeat the call for a node that is away.
+  co_return co_await read_key_page(nodes, query);
+}
+
+/// Returns " (disk UUID=... on db-2 and 1 other host)", or nothing for a page without entries.
+std::string holders_of_key(const keyprovider::register_page& page) {
+  if (page.entries.empty())
+    return {};
+  const auto& first = page.entries.front().entry;
+  const auto& name = first.name.empty() ? first.file : first.name;
+  std::string out = " (";
+  out.append(first.shown_kind()).append(name.empty() ? "" : " ").append(name);
+  out.append(" on ").append(first.host);
+  if (const auto others = page.total - 1; others > 0)
+    out.append(" and ")
+        .append(std::to_string(others))
+        .append(others == 1 ? " other host" : " other hosts");
+  return out.append(")");
+}
+
 /// The key need not be in the register: its id may come from the audit log.
 async<reply> revoke_registered_key(const rooms& in, call& c, const std::string& reason) {
-  const key_revocation revocation{c.at("id"), reason, c.principal, in.now()};
+  const auto id = c.at("id");
+  CUSTOS_CO_TRY(const auto stored, co_await c.nodes.read_document(key_revocations_kind, id));
+  if (stored) {
+    if (const auto former = json::text_of(*stored, "reason"); !reason.empty() && reason != former) {
+      CUSTOS_CO_CHECK(co_await edit_stored<key_revocation>(
+          c.nodes, id, [&reason](auto& edited) { edited->reason = reason; }));
+      c.note_change("reason", bj::string(former), bj::string(reason));
+    }
+    co_return co_await finish_revocation_change(in, c, true, false, std::string());
+  }
+  const auto page = co_await entries_of_key(c, std::string());
+  std::string effect = "No node will release the key " + id;
+  if (page)
+    effect += page->entries.empty() ? " (not in the register)" : holders_of_key(*page);
+  CUSTOS_CO_CHECK(co_await require_consent(c.nodes, effect + " any more."));
+  const key_revocation revocation{id, reason, c.principal, in.now()};
   const auto document = cluster::encode_object(revocation);
-  const auto made =
-      co_await c.nodes.create(key_revocations_kind, c.at("id"), bj::serialize(document));
+  const auto made = co_await c.nodes.create(key_revocations_kind, id, bj::serialize(document));
   if (!made && made.failure().code != errc::already_exists)
     co_return made.failure();
   co_return co_await finish_revocation_change(in, c, true, made.ok(), reason);
@@ -136,6 +179,15 @@ async<reply> unrevoke_registered_key(const rooms& in, call& c) {
 async<reply> forget_registered_key(call& c, const std::string& host) {
   if (!host.empty() && !is_host_name(host))
     co_return bad_object_name("/host");
+  CUSTOS_CO_TRY(const auto page, co_await entries_of_key(c, host));
+  bj::object out;
+  out["id"] = c.at("id");
+  out["forgotten"] = 0;
+  if (page.entries.empty())
+    co_return out;
+  CUSTOS_CO_CHECK(co_await require_consent(
+      c.nodes, "This deletes the register's copy of the ciphertext of the key " + c.at("id") +
+                   holders_of_key(page) + ", and cannot be reversed."));
   std::string path = keyprovider::register_path;
   path.append("/").append(c.at("id")).append("?host=").append(http::percent_encoded(host));
   const http::call request{"DELETE", path};
@@ -151,8 +203,6 @@ async<reply> forget_registered_key(call& c, const std::string& host) {
     co_return failure_of(outcomes).value_or(make_error(errc::unavailable, "no node has answered"));
   if (*forgotten != 0)
     c.note_change("forgotten_at", bj::value(), bj::value(host.empty() ? "all hosts" : host));
-  bj::object out;
-  out["id"] = c.at("id");
   out["forgotten"] = *forgotten;
   co_return out;
 }

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/keys/key_handover.hpp"
 #include "actors/coordinator/keys/key_listing.hpp"
@@ -40,8 +41,11 @@ result<handover_request> read_handover(std::string_view body) {
 
 /// An owner takes precedence over a host id, because a host could choose an owner as its name.
 async<key_giver> giver_named(const cluster_nodes& nodes, std::string name) {
-  if (const auto owner = parse_host_owner(name))
-    co_return key_giver{owner->id, owner->generation};
+  if (const auto owner = parse_host_owner(name)) {
+    key_giver named{owner->id, owner->generation};
+    named.are_all_keys_known = true;
+    co_return named;
+  }
   CUSTOS_CO_TRY(const auto tpm, co_await bound_tpm(nodes, name));
   if (!tpm)
     co_return field_error(errc::not_found, "/from",
@@ -55,11 +59,31 @@ async<key_giver> giver_named(const cluster_nodes& nodes, std::string name) {
   if (!listed && listed.failure().code == errc::unsupported)
     co_return out; // Nodes of an earlier release have no register.
   CUSTOS_CO_CHECK(listed);
-  for (const auto& entry : listed->entries)
-    if (const auto owner = parse_host_owner(json::text_of(json::object_in(entry), "owner_id"));
-        owner && owner->id == *tpm)
+  out.are_all_keys_known = listed->warnings.empty();
+  for (const auto& entry : listed->entries) {
+    const auto owner = parse_host_owner(json::text_of(json::object_in(entry), "owner_id"));
+    out.registered_keys += owner ? 1U : 0U;
+    if (owner && owner->id == *tpm)
       out.newest_registered = std::max(out.newest_registered, owner->generation);
+  }
   co_return out;
+}
+
+/// Returns the keys that a host loses, in words. It is empty if the keys are only copied.
+std::string loss_in_handover(const handover_request& asked, const key_giver& from,
+                             const std::string& host) {
+  if (asked.undo)
+    return host + " loses the keys that it has from " + asked.from + ".";
+  if (!asked.move)
+    return {};
+  std::string out = asked.from + " loses all of its own keys, including that of its root disk.";
+  if (from.registered_keys != 0) {
+    out.append(" This moves ").append(std::to_string(from.registered_keys));
+    out.append(from.registered_keys == 1 ? " registered key from " : " registered keys from ");
+    out.append(asked.from).append(" to ").append(host);
+    out.append("; see `custos key list --host ").append(asked.from).append("`.");
+  }
+  return out;
 }
 
 /// The nodes' own records have the owners that each TPM gained and lost.
@@ -79,6 +103,7 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
   bool knows_all_keys = true;
   if (!asked.undo) {
     CUSTOS_CO_TRY(knows_all_keys, co_await add_lost_generations(in, asked.from, from));
+    from.are_all_keys_known &= knows_all_keys;
   }
   CUSTOS_CO_TRY(const auto to, co_await bound_tpm(c.nodes, host));
   if (!to)
@@ -92,6 +117,9 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
   auto work = asked.undo ? plan_taking_back(c.nodes, from.tpm, *to)
                          : plan_handover(c.nodes, from, *to, kind);
   CUSTOS_CO_TRY(const auto planned, co_await std::move(work));
+  if (auto loss = loss_in_handover(asked, from, host); !loss.empty() && !planned.writes.empty()) {
+    CUSTOS_CO_CHECK(co_await require_consent(c.nodes, std::move(loss)));
+  }
   CUSTOS_CO_CHECK(co_await c.nodes.write_all(planned.writes));
   co_await in.authorities.bring_up_to_date(c.run, c.at("cluster"), 1);
   bj::object out;
@@ -100,7 +128,8 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
   out["owners"] = bj::value_from(planned.owners);
   if (!knows_all_keys)
     out["may_miss_keys"] = true;
-  record_handover(c, asked);
+  if (!planned.writes.empty())
+    record_handover(c, asked);
   co_return out;
 }
 

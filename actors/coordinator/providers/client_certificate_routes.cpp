@@ -4,9 +4,12 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/fan_out/answered_document.hpp"
+#include "actors/coordinator/providers/provider_preparation.hpp"
 #include "actors/coordinator/rooms.hpp"
+#include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/quoted.hpp"
 #include "messages/protocol/service_reports.hpp"
@@ -115,9 +118,46 @@ std::string nodes_not_using_next(const target_outcomes& outcomes) {
   return out;
 }
 
+/// A new key pair takes the place of one that waits to be used, which is then gone.
+async<> consent_to_new_identity(const cluster_nodes& nodes, const std::string& name,
+                                const edited_provider& provider) {
+  if (sealed_text(provider, provider->client_certificate.empty() ? current_key : next_key).empty())
+    co_return result<void>();
+  co_return co_await require_consent(
+      nodes, "This deletes the private key of the pending request or next client certificate of " +
+                 name + ".");
+}
+
+/// Returns the sealed key of the current or the next certificate if that is `pem`, or else nothing.
+std::string sealed_key_of(const edited_provider& provider, const std::string& pem) {
+  const auto chain = crypto::certificates_from_pem(as_bytes(pem));
+  if (!chain || chain->empty())
+    return {};
+  std::string stored_form;
+  for (const auto& certificate : *chain)
+    stored_form += certificate.pem();
+  if (stored_form == provider->client_certificate)
+    return sealed_text(provider, current_key);
+  return stored_form == provider->next_client_certificate ? sealed_text(provider, next_key) : "";
+}
+
+/// Returns whether there is a next key pair, and notes it in the answer if there is none.
+async<bool> has_next_identity(call& c) {
+  const auto name = c.at("provider");
+  CUSTOS_CO_TRY(const auto document, co_await provider_to_change(c.nodes, name));
+  if (!sealed_text(edited_provider(document), next_key).empty())
+    co_return true;
+  c.run->change().remarks.notes.push_back(name +
+                                          " has no next client certificate. Nothing has changed.");
+  co_return false;
+}
+
 /// Has a node make a key pair, with a certificate or a request for one.
 async<reply> make_client_key(call& c, bool csr) {
   const auto provider = c.at("provider");
+  CUSTOS_CO_TRY(const auto document, co_await provider_to_change(c.nodes, provider));
+  const edited_provider stored(document);
+  CUSTOS_CO_CHECK(co_await consent_to_new_identity(c.nodes, provider, stored));
   const bj::object body{{"csr", csr}};
   CUSTOS_CO_TRY(const auto text, co_await c.nodes.ask_one(
                                      {"POST", provider_admin_path(provider, "client-certificate"),
@@ -188,6 +228,16 @@ async<> set_uploaded_pair(call& c, const given_certificate& given) {
   CUSTOS_CO_TRY(const auto sealed, answer.string(answered_key, pem_bytes_max));
   CUSTOS_CO_CHECK(
       co_await matching_key(c.nodes, provider, given.pem, std::vector<std::string>(1, sealed)));
+  CUSTOS_CO_TRY(const auto document, co_await provider_to_change(c.nodes, provider));
+  const edited_provider stored(document);
+  if (const std::vector<std::string> known(1, sealed_key_of(stored, given.pem));
+      !known.front().empty()) {
+    // An upload still repairs a stored key that the nodes cannot open.
+    const auto same = co_await matching_key(c.nodes, provider, given.pem, known);
+    if (same)
+      co_return result<void>();
+  }
+  CUSTOS_CO_CHECK(co_await consent_to_new_identity(c.nodes, provider, stored));
   co_return co_await edit_stored<key_provider>(c.nodes, provider, [&](edited_provider& edited) {
     set_identity(edited, given.pem, sealed);
     forget_answered_request(edited);
@@ -196,6 +246,9 @@ async<> set_uploaded_pair(call& c, const given_certificate& given) {
 
 async<> promote(call& c, bool force) {
   const auto provider = c.at("provider");
+  CUSTOS_CO_TRY(const bool has_next, co_await has_next_identity(c));
+  if (!has_next)
+    co_return result<void>();
   if (!force) {
     auto said = co_await c.nodes.ask_all({"GET", provider_admin_path(provider, "status")});
     if (const auto who = nodes_not_using_next(said); !who.empty()) {
@@ -204,6 +257,9 @@ async<> promote(call& c, bool force) {
                            "the next client certificate has not worked at these nodes yet: " + who);
     }
   }
+  CUSTOS_CO_CHECK(
+      co_await require_consent(c.nodes, "This deletes the current client certificate of " +
+                                            provider + " and its private key."));
   co_return co_await edit_stored<key_provider>(c.nodes, provider, promote_next);
 }
 
@@ -220,6 +276,16 @@ result<void> drop_next(edited_provider& provider) {
   erase_next_identity(provider);
   forget_answered_request(provider);
   return {};
+}
+
+async<> discard_next(call& c) {
+  const auto provider = c.at("provider");
+  CUSTOS_CO_TRY(const bool has_next, co_await has_next_identity(c));
+  if (!has_next)
+    co_return result<void>();
+  CUSTOS_CO_CHECK(co_await require_consent(c.nodes, "This deletes the next client certificate of " +
+                                                        provider + " and its private key."));
+  co_return co_await edit_stored<key_provider>(c.nodes, provider, drop_next);
 }
 
 async<reply> read_certificate(const cluster_nodes& nodes, std::string provider) {
@@ -271,10 +337,9 @@ void add_client_certificate_operations(operations& to, const rooms&) {
       {"POST", own_path + "/promote", ours + ".promote", p::manage_kms_trust,
        "Replaces the current client certificate with the next one, once every node has used that"},
       force_of, [](call& c, const bool& force) { return promote(c, force); });
-  to.change(
-      {"DELETE", own_path + "/next", ours + ".drop-next", p::manage_kms_trust,
-       "Discards the next client certificate, or the request for one"},
-      [](call& c) { return edit_stored<key_provider>(c.nodes, c.at("provider"), drop_next); });
+  to.change({"DELETE", own_path + "/next", ours + ".drop-next", p::manage_kms_trust,
+             "Discards the next client certificate, or the request for one"},
+            discard_next);
 }
 
 } // namespace custos::coordinator

@@ -2,16 +2,22 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/hosts/unmoved_keys.hpp"
-#include "actors/coordinator/providers/provider_documents.hpp"
+#include "actors/coordinator/keys/key_listing.hpp"
+#include "actors/coordinator/providers/provider_preparation.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "adapters/text/printable.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <set>
 #include <utility>
 
 namespace custos::coordinator {
@@ -33,16 +39,6 @@ const std::string provider_path =
 error not_native() {
   return field_error(errc::unsupported, "provider",
                      "expected a native provider: the primary keys of this one are on key servers");
-}
-
-/// A new key as a node answers it, as a member of primary_keys.
-result<bj::object> native_key_of(std::string_view body) {
-  CUSTOS_TRY(auto o, json::parse_object(body, body_bytes_max));
-  bj::object out;
-  CUSTOS_TRY(out["id"], o.string("id", text_bytes_max));
-  CUSTOS_TRY(out["sealed_key"], o.string("sealed_key", text_bytes_max));
-  CUSTOS_TRY(out["created"], o.integer("created", 1, INT64_MAX / 2));
-  return out;
 }
 
 result<void> add_key(key_provider& provider, native_key key) {
@@ -149,13 +145,6 @@ later<bj::object> read_uses(const rooms& in, const cluster_nodes& nodes, std::st
   co_return out;
 }
 
-async<bj::object> make_native_key(const cluster_nodes& nodes, std::string provider) {
-  CUSTOS_CO_TRY(
-      const auto answer,
-      co_await nodes.ask_one({"POST", provider_admin_path(provider, "native-key"), "{}"}));
-  co_return native_key_of(answer);
-}
-
 async<std::string> make_key_on_servers(call& c, std::string provider) {
   // The name is new each time: an answer that got lost never makes a second key pass for the first.
   const auto name = "custos-" + provider.substr(0, provider_in_key_name_max) + "-" +
@@ -170,8 +159,14 @@ async<std::string> make_key_on_servers(call& c, std::string provider) {
 
 async<reply> make_primary_key(call& c) {
   const auto provider = c.at("provider");
-  CUSTOS_CO_TRY(const auto document, co_await c.nodes.read("key-providers", provider));
-  if (cluster::decode_object<key_provider>(document).type == provider_type::native) {
+  CUSTOS_CO_TRY(const auto document, co_await provider_to_change(c.nodes, provider));
+  if (const auto stored = cluster::decode_object<key_provider>(document);
+      stored.type == provider_type::native) {
+    if (stored.primary_keys.size() >= cluster::native_keys_max)
+      co_return field_error(errc::too_large, "provider",
+                            provider + " has " + std::to_string(cluster::native_keys_max) +
+                                " primary keys, which is the limit. Delete an old one with `custos "
+                                "provider retire`");
     CUSTOS_CO_TRY(const auto made, co_await make_native_key(c.nodes, provider));
     const auto key = cluster::decode_object<native_key>(made);
     CUSTOS_CO_CHECK(co_await edit_stored<key_provider>(
@@ -179,19 +174,64 @@ async<reply> make_primary_key(call& c) {
     co_return reply(key.id);
   }
   CUSTOS_CO_TRY(const auto id, co_await make_key_on_servers(c, provider));
-  CUSTOS_CO_CHECK(co_await edit_stored<key_provider>(
-      c.nodes, provider, [&id](auto& edited) { edited->primary_key_id = id; }));
+  auto stored = co_await edit_stored<key_provider>(
+      c.nodes, provider, [&id](auto& edited) { edited->primary_key_id = id; });
+  if (!stored)
+    stored.failure().message += ". The key servers have already created the key " + id +
+                                ", which `custos provider primary-key --id` puts to use";
+  CUSTOS_CO_CHECK(stored);
   co_return reply(id);
+}
+
+/// Returns the sentences about the registered keys under a primary key, each after a space.
+later<std::string> keys_lost_with(cluster_nodes nodes, std::string provider, std::string key) {
+  nodes.work_for(nullptr); // A task would repeat the call for a node that is away.
+  keyprovider::register_query filter;
+  filter.provider = std::move(provider);
+  filter.primary_key = key;
+  const auto listed = co_await all_key_entries(nodes, filter);
+  if (!listed)
+    co_return " The register cannot tell which keys are lost with it: " + listed.failure().message +
+        ".";
+  std::set<std::string> ids;
+  std::set<std::string> hosts;
+  protocol::host_sample sample;
+  for (const auto& item : listed->entries) {
+    const auto entry = protocol::decode<protocol::key_row>(json::object_in(item));
+    ids.insert(entry.id);
+    if (hosts.insert(entry.host).second)
+      sample.add(entry.host);
+  }
+  std::string out;
+  if (!ids.empty()) {
+    out.append(" It makes ").append(std::to_string(ids.size()));
+    out.append(ids.size() == 1 ? " registered key" : " registered keys");
+    out.append(" unusable, on ").append(protocol::counted_hosts(sample));
+    out.append(". See `custos key list --primary-key ").append(key).append("`.");
+  }
+  if (!listed->warnings.empty())
+    out.append(" The register is incomplete: ").append(listed->warnings.front()).append(".");
+  co_return out;
 }
 
 async<> retire_primary_key(const rooms& in, call& c, const retirement& how) {
   const auto provider = c.at("provider");
   const auto key = c.at("key");
-  if (!how.force) {
-    // First what is wrong with the question itself: of a key that is not there nobody has uses.
-    CUSTOS_CO_TRY(const auto document, co_await c.nodes.read("key-providers", provider));
-    auto trial = cluster::decode_object<key_provider>(document);
-    CUSTOS_CO_CHECK(retire(trial, key));
+  CUSTOS_CO_TRY(const auto document, co_await provider_to_change(c.nodes, provider));
+  auto trial = cluster::decode_object<key_provider>(document);
+  const auto possible = retire(trial, key);
+  // A shorter id may be the beginning of a key that exists.
+  if (!possible && possible.failure().code == errc::not_found &&
+      key.size() == trial.primary_key_id.size()) {
+    c.run->change().remarks.notes.push_back(provider + " has no primary key " +
+                                            text::printable(key) + ". Nothing has changed.");
+    co_return result<void>();
+  }
+  CUSTOS_CO_CHECK(possible);
+  std::string effect = "This deletes the primary key " + key + " of " + provider + " for good.";
+  if (how.force) {
+    effect += co_await keys_lost_with(c.nodes, provider, key);
+  } else {
     const auto told = co_await read_uses(in, c.nodes, provider);
     CUSTOS_CO_TRY(const auto uses, keyprovider::read_cluster_uses(bj::serialize(told)));
     const auto judged =
@@ -199,22 +239,12 @@ async<> retire_primary_key(const rooms& in, call& c, const retirement& how) {
     if (!judged.may)
       co_return keyprovider::not_yet(key, judged);
   }
+  CUSTOS_CO_CHECK(co_await require_consent(c.nodes, std::move(effect)));
   co_return co_await edit_stored<key_provider>(
       c.nodes, provider, [&key](auto& edited) { return retire(*edited, key); });
 }
 
 } // namespace
-
-async<reply> create_provider(const cluster_nodes& nodes, provider_spec spec) {
-  if (spec.native) {
-    CUSTOS_CO_TRY(auto key, co_await make_native_key(nodes, spec.name));
-    cluster::editable<key_provider> provider(spec.document);
-    provider->primary_key_id = cluster::decode_object<native_key>(key).id;
-    provider.set_verbatim(&key_provider::primary_keys, bj::array(1, bj::value(std::move(key))));
-    spec.document = provider.document();
-  }
-  co_return co_await created(nodes, "key-providers", spec.name, bj::serialize(spec.document));
-}
 
 void add_primary_key_operations(operations& to, const rooms& in) {
   const std::string service = "custos.kms:Providers";

@@ -194,10 +194,11 @@ bj::object default_owners(bool has_earlier_keys) {
 }
 
 bj::object owners_with(bj::object given, const bj::object& otherwise) {
-  if (!given.contains("new_keys"))
-    for (const auto* const name : {"new_keys", "unowned"})
-      if (const auto* const value = otherwise.if_contains(name))
-        given.emplace(name, *value);
+  if (const auto* const owner = otherwise.if_contains("new_keys"))
+    given.emplace("new_keys", *owner);
+  if (const auto* const treatment = otherwise.if_contains("unowned");
+      treatment != nullptr && !json::text_of(given, "new_keys").empty())
+    given.emplace("unowned", *treatment);
   return given;
 }
 

@@ -33,11 +33,10 @@ boost::json::object provider_info(const std::string& document, boost::json::obje
 /// Names of the key servers that a document names.
 std::vector<std::string> key_servers_in(const std::string& document);
 
-/// Returns the member "owners" of a provider that is created without the vCenter contract. A
-/// provider with an existing primary key may have ciphertexts without an owner, so it does not
-/// refuse them.
+/// Returns the member "owners" of a new provider. If it may have ciphertexts without an owner, it
+/// does not refuse them.
 boost::json::object default_owners(bool has_earlier_keys);
-/// Returns `given`. If it names no owner for new keys, that and "unowned" come from `otherwise`.
+/// Returns `given`, with "new_keys" and "unowned" from `otherwise` if it omits them.
 boost::json::object owners_with(boost::json::object given, const boost::json::object& otherwise);
 
 } // namespace custos::coordinator

@@ -16,8 +16,6 @@ import { State } from "../ui/values";
 import { HostGroups } from "./host-groups";
 
 const MANAGE = "TrustedAdmin.ManageKMSTrust";
-/** `custos provider create` has the same default. */
-const OWN_KEYS = { new_keys: "host", unowned: "refuse" };
 
 const Owner = (): VNode => (
   <Choice
@@ -46,7 +44,7 @@ export function Providers(): VNode {
   const objectOf = (name: string) => stored.value?.find((one) => one.name === name)?.object;
   async function create(form: FormData, spec: object, custos: object = {}): Promise<void> {
     const name = textIn(form, "name");
-    const owners = textIn(form, "owner") === "host" ? OWN_KEYS : undefined;
+    const owners = { new_keys: textIn(form, "owner") };
     await call("POST", path, { provider: name, ...spec, custos: { ...custos, owners } });
     location.assign(linkTo("providers", { authority, name }));
   }

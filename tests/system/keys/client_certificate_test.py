@@ -55,6 +55,18 @@ class ClientCertificate(unittest.TestCase):
     def current(self):
         return self.stack.custos_json("provider", "client-certificate", "disk")
 
+    def stored(self):
+        return self.stack.node_json("n1", "/config/v1/key-providers/disk", linearizable=True)
+
+    def ends_a_key(self, option):
+        """The option needs consent the first time, and changes nothing the second time."""
+        command, before = ("provider", "client-certificate", "disk", option), self.stored()
+        self.assertEqual((self.stack.custos(*command, check=False).returncode, self.stored()), (64, before))
+        self.stack.custos(*command, "--yes")
+        after = self.stored()
+        self.stack.custos(*command)
+        self.assertEqual(self.stored(), after)
+
     def test_is_changed_without_an_outage(self):
         s = self.stack
         self.works_everywhere()
@@ -71,12 +83,13 @@ class ClientCertificate(unittest.TestCase):
             self.assertFalse(one["next_client_certificate"]["servers"][0]["server_trust_client"])
         done = s.custos("provider", "client-certificate", "disk", "--promote", check=False)
         self.assertEqual(done.returncode, 69, done.stderr)
-        s.custos("provider", "client-certificate", "disk", "--drop-next")
+        self.ends_a_key("--drop-next")
         self.assertEqual(self.current(), before)
 
         # The owner of the key server signs it.
         csr = s.kmip / "next.csr"
         s.custos("provider", "csr", "disk", "--out", csr)
+        self.assertEqual(s.custos("provider", "csr", "disk").strip(), csr.read_text().strip())
         s.run(HERE / "make_client_cert.sh", s.kmip, "next", csr)
         done = s.custos("provider", "client-certificate", "disk", "--certificate",
                         s.admin / "admin.crt", check=False)
@@ -85,17 +98,21 @@ class ClientCertificate(unittest.TestCase):
         self.works_everywhere()
         wait_for("every node uses the next certificate", lambda: self.uses() == {"next"})
         self.works_everywhere()
-        s.custos("provider", "client-certificate", "disk", "--promote")
+        self.ends_a_key("--promote")
         self.works_everywhere()
         self.assertEqual(self.uses(), {"current"})
         self.assertNotEqual(self.current(), before)
 
         # A pair that was made elsewhere, and a new primary key.
         s.run(HERE / "make_client_cert.sh", s.kmip, "custos-disk")  # PyKMIP knows clients by CN
-        s.custos("provider", "client-certificate", "disk", "--certificate", s.kmip / "custos-disk.crt",
-                 "--private-key", s.kmip / "custos-disk.key")
+        upload = ("provider", "client-certificate", "disk", "--certificate", s.kmip / "custos-disk.crt",
+                  "--private-key", s.kmip / "custos-disk.key")
+        s.custos(*upload)
         wait_for("every node uses the uploaded one", lambda: self.uses() == {"next"})
-        s.custos("provider", "client-certificate", "disk", "--promote")
+        self.ends_a_key("--promote")
+        promoted = self.stored()
+        s.custos(*upload)
+        self.assertEqual(self.stored(), promoted)
         made = self.ask(s.nodes["n1"], GENERATE)
         first = s.custos_json("provider", "show", "disk")["master_key_id"]
         second = s.custos_json("provider", "rotate", "disk")

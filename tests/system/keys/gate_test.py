@@ -191,7 +191,7 @@ class Gate(unittest.TestCase):
             self.refused(self.token, "gate-host", 403, "quarantined")
             self.passes(self.token_of_two, self.two)
         finally:
-            self.stack.custos("host", "quarantine", "one", "off")
+            self.stack.custos("host", "quarantine", "one", "off", "--yes")
         self.passes(self.token)
 
     def test_a_disabled_cluster_serves_nobody(self):
@@ -206,7 +206,7 @@ class Gate(unittest.TestCase):
                 "disabled" in r["detail"] for r in s.audit_records("n1")[-10:]))
             s.custos("trust", "settings", "--evidence-hosts-max", 999)  # administration goes on
         finally:
-            s.custos("cluster", "enable")
+            s.custos("cluster", "enable", "--yes")
         self.passes(self.token)
         done = s.custos_json("cluster", "remediate")
         self.assertEqual((done["health"], len(done["nodes"])), ("OK", 1))
@@ -214,15 +214,15 @@ class Gate(unittest.TestCase):
     def test_a_denied_tpm_counts_at_once(self):
         for option, value in (("--ek", self.one.folder / "ek.der"),
                               ("--ak-name", self.one.read("ak.name").hex())):
-            self.stack.custos("trust", "deny", "stolen", option, value, "--reason", "left a rack")
+            self.stack.custos("trust", "deny", "stolen", option, value, "--reason", "left a rack", "--yes")
             try:
-                self.refused(self.token, "gate-host", 403, "left a rack")
+                self.refused(self.token, "gate-host", 403, "left a rack", "--yes")
             finally:
-                self.stack.custos("trust", "allow", "stolen")
+                self.stack.custos("trust", "allow", "stolen", "--yes")
             self.passes(self.token)
 
     def test_a_removed_image_counts_at_once(self):
-        self.stack.custos("image", "delete", "web", "--force")
+        self.stack.custos("image", "delete", "web", "--force", "--yes")
         try:
             self.refused(self.token, "gate-image", 403, "not configured any more")
         finally:
@@ -235,11 +235,11 @@ class Gate(unittest.TestCase):
         access = {"check": "gate-access", "status": 403, "but": ("key.list",),
                   "reason": "there is no provider of that name that this host and image may use"}
         s.custos("host-group", "create", "rack", "--hosts", "one,web-*")
-        s.custos("provider", "set", PROVIDER, "--host-groups", "rack")
+        s.custos("provider", "set", PROVIDER, "--host-groups", "rack", "--yes")
         try:
             self.passes(self.token)
             self.refused(self.token_of_two, host=self.two, **access)
-            s.custos("host-group", "set", "rack", "--remove", "one", "--add", "tw*")
+            s.custos("host-group", "set", "rack", "--remove", "one", "--add", "tw*", "--yes")
             self.refused(self.token, **access)
             self.assertEqual(self.ask("/keys/v1/providers", None, self.token).json(),
                              {"providers": []})
@@ -249,10 +249,10 @@ class Gate(unittest.TestCase):
             self.assertEqual(done.returncode, 77, done.stderr)
             self.assertIn(PROVIDER, done.stderr)
             self.assertEqual(s.custos_json("host-group", "get", "rack")["hosts"], ["tw*", "web-*"])
-            s.custos("provider", "set", PROVIDER, "--host-groups", "gone")
+            s.custos("provider", "set", PROVIDER, "--host-groups", "gone", "--yes")
             self.refused(self.token, **access)
         finally:
-            s.custos("provider", "set", PROVIDER, "--host-groups", "none")
+            s.custos("provider", "set", PROVIDER, "--host-groups", "none", "--yes")
             s.custos("host-group", "delete", "rack")
         self.passes(self.token)
 
@@ -261,7 +261,7 @@ class Gate(unittest.TestCase):
         old = self.token
         self.stack.boot("one", "6.1.0-1")
         self.one.make_keys()
-        self.stack.custos("host", "forget", "one")
+        self.stack.custos("host", "forget", "one", "--yes")
         self.one.enrol(self.url)
         type(self).token = self.one.attest(self.url, self.url)
         self.passes(self.token)

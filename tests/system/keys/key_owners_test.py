@@ -14,10 +14,11 @@ import unittest
 
 from administrator import make_native_provider, passphrase_file
 from foreign_host import ForeignHost, b64
+from released import FAKETIME_SETTINGS, preloaded
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
-FORBIDDEN = 77
+USAGE, FORBIDDEN = 64, 77
 KERNEL = "6.1.0-1"
 CONTEXT = "data"
 
@@ -79,6 +80,25 @@ class Site(unittest.TestCase):
         """Returns the owners that the register shows for a key."""
         return {entry["owner"] for entry in self.stack.custos_json("key", "list", "--search", key[0])}
 
+    def revision(self):
+        return self.stack.node_json("n1", "/config/v1/key-providers", linearizable=True)["revision"]
+
+    def owners_of(self, provider):
+        return self.stack.node_json("n1", f"/config/v1/key-providers/{provider}")["object"].get("owners")
+
+    def findings_about(self, provider):
+        site = json.loads(self.stack.custos("--json", "status", check=False).stdout)
+        return {one["code"] for one in site["findings"] if one.get("provider") == provider}
+
+    def make_provider_without_owners(self, name):
+        """Returns its document, which is as the first releases and the API of 0.3.0 stored it."""
+        make_native_provider(self.stack, name)
+        path = f"/config/v1/key-providers/{name}"
+        document = self.stack.node_json("n1", path)["object"]
+        del document["owners"]
+        self.assertEqual(self.stack.put_json("n1", path, document)[0], 200)
+        return document
+
     def follow_advice(self, refusal):
         self.stack.custos(*shlex.split(re.search("`custos (host give-keys [^`]*)`", refusal)[1]))
 
@@ -117,9 +137,17 @@ class Site(unittest.TestCase):
 
 
 class Owners(Site):
+    has_key_server = False
+
+    @classmethod
+    def start_key_server(cls):
+        if not cls.has_key_server:
+            cls.stack.start_kmip()
+            cls.has_key_server = True
+
     def test_another_attested_host_is_refused(self):
         s = self.stack
-        s.start_kmip()
+        self.start_key_server()
         s.create_provider("remote", "--mode", "remote")  # The actor serves it, not the fast path.
         for provider in ("disk", "remote"):
             key = self.create("web-1", provider=provider)
@@ -127,7 +155,7 @@ class Owners(Site):
             self.refused("web-2", key)
         s.custos("host", "quarantine", "web-1", "on")
         self.refused("web-2", key)
-        s.custos("host", "quarantine", "web-1", "off")
+        s.custos("host", "quarantine", "web-1", "off", "--yes")
         s.agent("web-1", "attest")
 
     def test_a_stranger_cannot_open_rewrap_or_relabel_a_stolen_key(self):
@@ -140,7 +168,7 @@ class Owners(Site):
         at = version_field(stolen)
         as_own, as_shared = own[at:at + 16], b"\2\3" + bytes(14)
         as_version_1 = b"\0\0\0\1" + stolen[at + 4:at + 16]
-        self.stack.custos("provider", "set", "disk", "--unowned", "open")
+        self.stack.custos("provider", "set", "disk", "--unowned", "open", "--yes")
         for label in (as_own, as_shared, as_version_1):
             forged = self.item(stolen[:at] + label + stolen[at + 16:])
             self.assertIn("does not decrypt", ask("decrypt", forged).json()["detail"])
@@ -165,18 +193,107 @@ class Owners(Site):
                 "--in", self.folder / "own.key", "--format", "hex")
         self.refused("web-2", (self.folder / "put.ckek", None))
 
-    def test_keys_of_virtual_machines_are_shared_until_a_group_is_set(self):
+    def test_keys_of_virtual_machines_belong_to_their_host_or_the_machine_group(self):
         s = self.stack
-        key = self.create("web-1", context="machine:db-1")
-        self.opens("web-2", key)
+        make_native_provider(s, "machines", "--machines", "db-*")
+        own = self.create("web-1", provider="machines", context="machine:db-1")
+        self.refused("web-2", own, "custos provider set machines --machine-group")
         self.assertIn("no host group hypervisors", s.custos(
-            "provider", "set", "disk", "--machine-group", "hypervisors", check=False).stderr)
+            "provider", "set", "machines", "--machine-group", "hypervisors", "--yes", check=False).stderr)
         s.custos("host-group", "create", "hypervisors", "--hosts", "web-1")
-        self.opens("web-1", key)
-        self.refused("web-2", key, "limited to the host group hypervisors")
-        self.assertNotEqual(s.custos("host-group", "delete", "hypervisors", check=False).returncode, 0)
-        s.custos("provider", "set", "disk", "--machine-group", "none")
+        shared = self.create("web-1", provider="machines", context="machine:db-2")
+        self.assertEqual(self.listed_owners(shared), {"group:hypervisors"})
+        for key in (own, shared):
+            self.opens("web-1", key)
+            self.refused("web-2", key, "limited to the host group hypervisors")
+        self.assertEqual(s.custos("host-group", "delete", "hypervisors", "--yes", check=False).returncode, 1)
+        s.custos("host-group", "set", "hypervisors", "--add", "web-2")
+        for key in (own, shared):
+            self.opens("web-2", key)
+
+    def test_old_keys_of_virtual_machines_keep_opening_and_are_a_finding(self):
+        s = self.stack
+        self.make_provider_without_owners("guests")
+        file, key = self.create("web-1", provider="guests", context="machine:db-1")
+        s.custos("provider", "set", "guests", "--owner", "host")
+        rewrapped = s.ask_agent("web-1", op="rewrap-key", provider="guests", context=b64(b"machine:db-1"),
+                                ciphertext=b64(file.read_bytes()))["ciphertext"]
+        file.write_bytes(base64.urlsafe_b64decode(rewrapped + "=="))
+        self.opens("web-2", (file, key))
+        self.assertIn("machine-keys-shared", self.findings_about("guests"))
+        s.custos("host-group", "create", "both", "--hosts", "web-1,web-2")
+        s.custos("provider", "set", "guests", "--machine-group", "both")
+        self.opens("web-2", (file, key))
+        self.assertNotIn("machine-keys-shared", self.findings_about("guests"))
+
+    def test_a_root_key_opens_in_no_running_system(self):
+        s = self.stack
+        self.start_key_server()
+        s.create_provider("encrypting", "--mode", "remote")  # The actor serves it, not the fast path.
+        for provider in ("disk", "encrypting"):
+            volume = {"provider": provider, "context": b64(b"root:0b8f2f0e-5c1d-4a57-9a53-3d2b1c6e7f80")}
+            volume["ciphertext"] = s.ask_agent("web-1", op="generate", **volume)["ciphertext"]
+            self.assertEqual(s.ask_agent("web-1", op="decrypt", **volume).get("check"), "gate-phase")
+            renamed = {**volume, "context": b64(b"root:")}
+            self.assertNotIn("key", s.ask_agent("web-1", op="decrypt", **renamed))
+            rewrapped = s.ask_agent("web-1", op="rewrap-key", **volume)
+            self.assertEqual({"not_opened", "key", "error"} & set(rewrapped), set())
+            own = s.ask_agent("web-1", op="own-keys", query={"context": volume["context"]})["keys"][0]
+            self.assertEqual((own["opens"], own["needs_initramfs"]), (True, True))
+            self.assertEqual(s.ask_agent("web-1", op="decrypt", **volume).get("check"), "gate-phase")
+            self.assertEqual(self.findings_about(provider), set())
+        self.opens("web-1", self.create("web-1", context="root:not-a-volume"))
+
+    def test_a_repeated_hand_over_changes_nothing_and_only_a_loss_needs_consent(self):
+        s = self.stack
+        key = self.create("web-2")
+        for option, needs_consent in (((), False), (("--move",), True), (("--undo",), True)):
+            command = ("host", "give-keys", "web-2", "web-1", *option)
+            before = self.revision()
+            if needs_consent:
+                self.assertEqual(s.custos(*command, check=False).returncode, USAGE)
+                self.assertEqual(self.revision(), before)
+            s.custos(*command, *["--yes"] * needs_consent)
+            after = self.revision()
+            self.assertGreater(after, before)
+            s.custos(*command)
+            self.assertEqual(self.revision(), after, option)
         self.opens("web-2", key)
+
+    def test_a_refused_or_repeated_creation_makes_no_key(self):
+        s = self.stack
+
+        def keys_made():
+            return [r for r in s.audit_records("n1") if r.get("action") == "provider.make_native_key"]
+        before, revision = keys_made(), self.revision()
+        again = s.custos("provider", "create", "disk", "--native", check=False)
+        self.assertEqual((again.returncode, again.stderr.count("already exists with these")), (0, 1))
+        self.assertNotIn("gives out no keys", again.stderr)
+        for arguments in (("disk", "--hosts", "web-1"), ("new", "--claim", "colour=red")):
+            refused = s.custos("provider", "create", *arguments, "--native", check=False)
+            self.assertEqual(refused.returncode, 1, refused.stderr)
+        self.assertIn("There is no provider", s.custos("provider", "delete", "new", check=False).stderr)
+        self.assertEqual(self.revision(), revision)
+        s.custos("provider", "create", "new", "--native")
+        wait_for("the record of the new key", lambda: keys_made() != before)
+        self.assertEqual(len(keys_made()), len(before) + 1)
+        s.custos("provider", "delete", "new", "--yes")
+
+    def test_a_provider_from_the_api_has_owners(self):
+        s = self.stack
+        server = {"name": "kms", "address": {"hostname": "127.0.0.1", "port": 1}}
+        spec = {"provider": "vmware", "master_key_id": "1",
+                "key_server": {"type": "KMIP", "kmip_server": {"servers": [server]}}}
+
+        def create():
+            return s.run("curl", "--silent", "--noproxy", "*", "--cacert", s.admin / "trusted.pem", "--cert",
+                         s.admin / "admin.crt", "--key", s.admin / "admin.key", "--json", json.dumps(spec),
+                         f"https://127.0.0.1:{s.coordinator_port}/api/vcenter/trusted-infrastructure/"
+                         "trust-authority-clusters/demo/kms/providers").stdout
+        self.assertEqual(create(), '"vmware"')
+        self.addCleanup(s.custos, "provider", "delete", "vmware", "--yes")
+        self.assertEqual(self.owners_of("vmware"), {"new_keys": "host", "unowned": "refuse"})
+        self.assertIn("ALREADY_EXISTS", create())
 
     def test_a_hand_over_covers_existing_keys_only_and_is_audited(self):
         s = self.stack
@@ -187,12 +304,12 @@ class Owners(Site):
         self.opens("web-1", before)
         self.refused("web-2", after)
         self.assertEqual(self.listed_owners(before), {"web-1"})
-        s.custos("host", "give-keys", "web-1", "web-2", "--move")
+        s.custos("host", "give-keys", "web-1", "web-2", "--move", "--yes")
         self.opens("web-2", after)
         self.assertEqual(self.listed_owners(after), {"web-2"})
         self.refused("web-1", after)
         self.opens("web-1", self.create("web-1"))
-        s.custos("host", "give-keys", "web-1", "web-2", "--undo")
+        s.custos("host", "give-keys", "web-1", "web-2", "--undo", "--yes")
         for key in (before, after):
             self.opens("web-1", key)
             self.refused("web-2", key)
@@ -206,10 +323,7 @@ class Owners(Site):
 
     def test_old_ciphertexts_get_an_owner_after_the_switch(self):
         s = self.stack
-        make_native_provider(s, "old")
-        document = s.node_json("n1", "/config/v1/key-providers/old")["object"]
-        del document["owners"]  # This is how 4cbb865 and the vCenter contract store a provider.
-        self.assertEqual(s.put_json("n1", "/config/v1/key-providers/old", document)[0], 200)
+        document = self.make_provider_without_owners("old")
         original = self.create("web-1", provider="old")
         self.opens("web-2", original)
         mine = (self.folder / "mine.ckek", original[1])
@@ -219,12 +333,12 @@ class Owners(Site):
         def run_advice(option):
             status = s.custos("status", check=False).stdout
             advice = re.search(rf"custos (provider set old {option} \w+)", status)
-            s.custos(*advice[1].split())
+            s.custos(*advice[1].split(), "--yes")
         s.stop("web-1")
         s.hosts["web-1"]["options"] = ("--rewrap", mine[0])
         s.start_host("web-1")
         s.wait_state("web-1", "attested")
-        s.custos("provider", "set", "old", "--owner", "shared")  # This must not prevent a later claim.
+        s.custos("provider", "set", "old", "--owner", "shared", "--yes")  # It must not prevent a later claim.
         s.agent("web-1", "rewrap")
         self.assertEqual(s.put_json("n1", "/config/v1/key-providers/old", document)[0], 200)
         run_advice("--owner")
@@ -252,6 +366,50 @@ class Owners(Site):
             self.assertEqual(s.custos_json("provider", "show", name)["custos"]["owners"]["new_keys"], "host")
 
 
+class Unowned(Site):
+    def run_round(self, days):
+        """Restarts the coordinator so many days ahead, and waits until it has looked at the providers."""
+        s, marker = self.stack, f"marker-{next(self.numbers)}"
+        s.custos("provider", "create", marker, "--native", "--unowned", "open")
+        s.stop("coordinator")
+        clock = {"LD_PRELOAD": preloaded(self.folder / "before_faketime.so"), "FAKETIME": f"+{days}d",
+                 **FAKETIME_SETTINGS}
+        s.before["coordinator"] = ("env", *(f"{name}={value}" for name, value in clock.items()))
+        s.start_coordinator()
+        wait_for("the round is stored", lambda: any(
+            f'"{marker}":{{"step"'.encode() in log.read_bytes()
+            for log in (self.folder / "coordinator/data").rglob("*.log")), 120)
+
+    def test_keys_without_an_owner_end_only_once_nothing_depends_on_them(self):
+        s, names = self.stack, ("single", "shared", "used", "unused")
+        for name in names:
+            self.make_provider_without_owners(name)
+        keys = {name: self.create("web-1", provider=name) for name in names[:3]}
+        self.opens("web-2", keys["shared"])
+        for name in names[2:]:
+            s.custos("provider", "set", name, "--owner", "host")
+        before = {name: self.owners_of(name) for name in names}
+        self.assertEqual([self.findings_about(name) for name in names],
+                         [{"keys-shared"}] * 2 + [{"old-keys-shared"}] * 2)
+        self.run_round(0)
+        self.assertEqual({name: self.owners_of(name) for name in names}, before)
+
+        for host in self.HOSTS:
+            s.agent(host, "attest")
+        s.stop("web-2")  # It may have a disk that the register does not know.
+        self.run_round(31)
+        self.assertEqual({name: self.owners_of(name) for name in names}, before)
+
+        s.start_host("web-2")
+        s.wait_state("web-2", "attested")
+        self.run_round(31)
+        self.assertEqual({name: self.owners_of(name) for name in names}, {
+            **before, "single": {"new_keys": "host"}, "unused": {"new_keys": "host", "unowned": "refuse"}})
+        for key in keys.values():
+            self.opens("web-1", key)
+        self.opens("web-2", keys["shared"])
+
+
 class Life(Site):
     def test_keys_follow_a_new_name_and_a_new_tpm_and_leave_the_old_tpm(self):
         s = self.stack
@@ -275,7 +433,7 @@ class Life(Site):
         s = self.stack
         key = self.create("web-2")
         self.new_mainboard("web-2")
-        s.custos("host", "forget", "web-2")
+        s.custos("host", "forget", "web-2", "--yes")
         s.agent("web-2", "attest")
         self.follow_advice(self.refused("web-2", key))
         self.opens("web-2", key)
@@ -298,10 +456,10 @@ class TakenTpm(Site):
         self.assertEqual(s.node_json("n1", "/config/v1/key-holders")["objects"], [])
 
         # The administrator forgets web-2 and replaces the TPM, and later puts the first one back.
-        s.custos("host", "forget", "web-2")
+        s.custos("host", "forget", "web-2", "--yes")
         s.custos("host", "replace-tpm", "web-1", "--yes")
         s.stop("web-1")
-        s.custos("host", "forget", "web-1")
+        s.custos("host", "forget", "web-1", "--yes")
         s.hosts["web-1"]["tpm_dir"] = own
         s.boot("web-1", KERNEL)
         s.start_host("web-1")
@@ -355,7 +513,7 @@ class ClosedEnrolment(Site):
         s.agent("web-2", "join", (self.folder / "token").read_text().strip(), "--wait-seconds", 60)
         key = self.create("web-2")
 
-        s.custos("host", "forget", "web-2")
+        s.custos("host", "forget", "web-2", "--yes")
         self.assertNotEqual(self.try_open("web-2", key).returncode, 0)
         with self.assertRaisesRegex(AssertionError, "host-not-admitted"):
             self.asker(self.machine_without_agent("namesake", "web-2"))

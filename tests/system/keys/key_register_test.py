@@ -93,11 +93,11 @@ class Register(unittest.TestCase):
         self.assertRegex(shown, rf"(?s){old} cannot be retired yet.*custos-host rewrap.*earliest date is +\d")
 
         retire = ("provider", "retire", "lost", "--key", old, "--force")
-        warning = "makes 1 registered key unusable, on db-1"
+        warning = "makes 1 registered key unusable, on 1 host (db-1)"
         code, shown = self.at_terminal(*retire, typed="no")
         self.assertEqual(code, USAGE)
         self.assertIn(warning, shown)
-        done = s.custos("--output", "json", *retire, check=False)
+        done = s.custos("--output", "json", *retire, "--yes", check=False)
         self.assertEqual(done.returncode, 0)
         self.assertIn("1 host (db-1) will lose the keys of lost.", json.loads(done.stdout)["warnings"])
         self.assertIn(warning, done.stderr)
@@ -123,7 +123,7 @@ class Register(unittest.TestCase):
         retired = s.node_json("n1", "/keys/v1/admin/providers/restored/uses")["primary_key_id"]
         self.rotate("restored")
         new = self.create("after-rotation", provider="restored")
-        s.custos("provider", "retire", "restored", "--key", retired, "--force")
+        s.custos("provider", "retire", "restored", "--key", retired, "--force", "--yes")
         s.custos("backup", "restore-object", backup, "providers/restored", "--recipient-key", backup_key(s))
         for file, key, _ in (old, new):
             self.assertEqual(self.get(file).stdout, key)
@@ -170,10 +170,17 @@ class Register(unittest.TestCase):
     def test_forgetting_a_revoked_key_says_how_to_unrevoke_it(self):
         s = self.stack
         file, key, key_id = self.create("forgotten")
-        s.custos("key", "revoke", key_id)
-        self.assertIn(f"custos key unrevoke {key_id}", s.custos("key", "forget", key_id[:12], "--yes"))
+
+        def change(verb, given):
+            """It needs consent the first time, and succeeds without it the second time."""
+            self.assertEqual(s.custos("key", verb, given, check=False).returncode, USAGE, verb)
+            shown = s.custos("key", verb, given, "--yes")
+            s.custos("key", verb, given)
+            return shown
+        change("revoke", key_id)
+        self.assertIn(f"custos key unrevoke {key_id}", change("forget", key_id[:12]))
         self.assertEqual(self.get(file).returncode, DENIED)
-        s.custos("key", "unrevoke", key_id)
+        change("unrevoke", key_id)
         self.assertEqual(self.get(file).stdout, key)
 
     def test_a_host_cannot_change_the_entry_of_another(self):
@@ -277,7 +284,7 @@ class Register(unittest.TestCase):
             plain.write_text(key)
             put = ("put-key", "--provider", provider, "--in", plain, "--format", "hex", "--ciphertext")
             s.agent("db-1", *put, second)
-            s.custos("key", "revoke", key_id[:12], "--reason", "the disk was sold")
+            s.custos("key", "revoke", key_id[:12], "--reason", "the disk was sold", "--yes")
             s.custos("apply", "-f", exported, "--prune", "--yes")
             for ciphertext in (file, second):
                 refused = self.get(ciphertext)
@@ -286,7 +293,7 @@ class Register(unittest.TestCase):
             self.assertEqual(s.agent("db-1", *put, self.folder / "third", check=False).returncode, DENIED)
             self.assertEqual(self.get(other[0]).stdout, other[1])
             self.assertEqual([e["revoked"]["by"] for e in self.listed("--revoked")], ["admin"])
-            s.custos("key", "unrevoke", key_id)
+            s.custos("key", "unrevoke", key_id, "--yes")
             self.assertEqual(self.get(file).stdout, key)
 
     def test_the_register_survives_a_node_and_needs_no_majority(self):

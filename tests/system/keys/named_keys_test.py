@@ -46,7 +46,7 @@ class NamedKeys(JoinedSiteTest):
         self.assertEqual(self.get("db"), key)
         self.get("db", "--new", code=73)
         FILE.unlink()
-        self.custos("key", "revoke", self.stack.custos_json("key", "list")[0]["id"])
+        self.custos("key", "revoke", self.stack.custos_json("key", "list")[0]["id"], "--yes")
         self.assertIn("revoked", self.get("db", code=NO_INPUT))
         self.assertNotEqual(self.get("db", "--new"), key)
         FILE.unlink()
@@ -113,7 +113,7 @@ class NamedKeys(JoinedSiteTest):
 
     def test_a_rotation_finishes_by_itself_and_keeps_rights_and_kept_keys(self):
         s, host = self.stack, self.stack.hosts["web-1"]
-        self.custos("provider", "set", "disk", "--days-without-node", 7)
+        self.custos("provider", "set", "disk", "--days-without-node", 7, "--yes")
         key = self.get("db")
         self.get("db")
         s.wait_logged("web-1", "host.key_kept")

@@ -136,13 +136,17 @@ class NativeProvider(unittest.TestCase):
         self.assertIn(f"primary key {first}, opened by", done.stderr)
         self.assertRegex(done.stderr, r"node n1: needed at 20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ")
         self.assertIn(first, self.keys()[0])
-        s.custos("provider", "retire", "lab", "--key", first, "--force")
+        retire = ("provider", "retire", "lab", "--key", first, "--force")
+        self.assertEqual(s.custos(*retire, check=False).returncode, 64)
+        self.assertIn(first, self.keys()[0])
+        s.custos(*retire, "--yes")
+        s.custos(*retire)
         for node in nodes:
             self.refused(self.ask(node, DECRYPT, ciphertext=next(iter(made))), 404,
                          "primary-key-unknown")
         self.opens(nodes, later, later_key)
 
-        s.custos("provider", "set", "lab", "--host-pattern", "web-*")
+        s.custos("provider", "set", "lab", "--host-pattern", "web-*", "--yes")
         for node in nodes:
             self.refused(self.ask(node, DECRYPT, ciphertext=later), 403, "gate-access")
 

@@ -114,7 +114,7 @@ class Revocation(unittest.TestCase):
 
     def add_crl(self, *serials):
         crl = self.file_of("maker.crl", make_crl(self.issuer, self.issuer_key, *serials))
-        done = self.stack.custos("trust", "add-crl", "tpm-maker", "--file", crl, check=False)
+        done = self.stack.custos("trust", "add-crl", "tpm-maker", "--file", crl, "--yes", check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertNotIn("Warning", done.stderr)
 
@@ -143,7 +143,7 @@ class Revocation(unittest.TestCase):
 
     def keep_key(self, provider):
         """Returns the ciphertext of a key that the agent keeps in its TPM."""
-        self.stack.custos("provider", "set", provider, "--days-without-node", 7)
+        self.stack.custos("provider", "set", provider, "--days-without-node", 7, "--yes")
         before = self.logged("host.key_kept")
         ciphertext = self.ask_agent(op="generate", provider=provider)["ciphertext"]
         self.assertIn("key", self.ask_agent(op="decrypt", provider=provider, ciphertext=ciphertext))
@@ -158,14 +158,14 @@ class Revocation(unittest.TestCase):
     # ---- tokens -------------------------------------------------------------------------------
 
     def test_a_denial_counts_at_the_next_request(self):
-        self.addCleanup(self.stack.custos, "trust", "allow", "weak")
+        self.addCleanup(self.stack.custos, "trust", "allow", "weak", "--yes")
         self.passes(self.one)
-        self.stack.custos("trust", "deny", "weak", "--serial", f"{self.serial_of_one:x}")
+        self.stack.custos("trust", "deny", "weak", "--serial", f"{self.serial_of_one:x}", "--yes")
         self.refused(self.one, 403, "gate-host")
         self.passes(self.two)
         why = self.stack.custos("provider", "why", "native", "one", check=False)
         self.assertIn("custos trust allow", why.stdout + why.stderr)
-        self.stack.custos("trust", "deny", "weak", "--manufacturer", "id:00001014")
+        self.stack.custos("trust", "deny", "weak", "--manufacturer", "id:00001014", "--yes")
         self.refused(self.two, 403, "gate-host")
 
     def test_a_crl_counts_at_the_next_request(self):
@@ -184,8 +184,8 @@ class Revocation(unittest.TestCase):
 
     def test_require_crls_counts_at_the_next_request(self):
         self.addCleanup(self.remove_crls)
-        self.addCleanup(self.stack.custos, "trust", "settings", "--require-crls", "false")
-        self.stack.custos("trust", "settings", "--require-crls", "true")
+        self.addCleanup(self.stack.custos, "trust", "settings", "--require-crls", "false", "--yes")
+        self.stack.custos("trust", "settings", "--require-crls", "true", "--yes")
         self.refused(self.one, 401, "gate-host")
         self.add_crl()
         self.passes(self.one)
@@ -208,8 +208,8 @@ class Revocation(unittest.TestCase):
         with self.image_without_pcr_0():
             self.refused(self.one, 401, "gate-image")
         self.passes(self.one)
-        self.stack.custos("image", "audit", "web", "on")
-        self.addCleanup(self.stack.custos, "image", "audit", "web", "off")
+        self.stack.custos("image", "audit", "web", "on", "--yes")
+        self.addCleanup(self.stack.custos, "image", "audit", "web", "off", "--yes")
         self.refused(self.one, 401, "gate-image")
 
     def test_the_agent_attests_again_and_repeats_the_request(self):
@@ -243,13 +243,13 @@ class Revocation(unittest.TestCase):
 
     def test_a_kept_key_ends_when_its_phase_is_excluded(self):
         self.keep_key("native")
-        self.addCleanup(self.stack.custos, "provider", "set", "native", "--claim", "none")
-        self.stack.custos("provider", "set", "native", "--claim", "phase=initramfs")
+        self.addCleanup(self.stack.custos, "provider", "set", "native", "--claim", "none", "--yes")
+        self.stack.custos("provider", "set", "native", "--claim", "phase=initramfs", "--yes")
         self.next_contact_drops_a_key()
         volume = {"provider": "native", "context": b64(b"root:0b8f2f0e-5c1d-4a57-9a53-3d2b1c6e7f80")}
         volume["ciphertext"] = self.ask_agent(op="generate", **volume)["ciphertext"]
         self.assertEqual(self.ask_agent(op="rewrap-key", **volume)["days_without_node"], 7)
-        self.stack.custos("provider", "set", "native", "--claim", "phase=system")
+        self.stack.custos("provider", "set", "native", "--claim", "phase=system", "--yes")
         self.assertEqual(self.ask_agent(op="rewrap-key", **volume)["days_without_node"], 0)
 
     def test_a_kept_key_ends_when_its_primary_key_is_destroyed(self):
