@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { call } from "../api/client";
+import { call, find } from "../api/client";
 import { groupsPath, step } from "../api/paths";
 import type { HostGroup } from "../api/types";
 import { count, names } from "../logic/words";
@@ -26,6 +26,12 @@ export function HostGroups(): VNode {
   const groups = useReading<HostGroup[]>(path);
   const preview = (name: string, form: FormData): Promise<VNode> =>
     previewImpact(authority, { kind: "host-groups", name, object: membersIn(form) });
+  async function previewNew(form: FormData): Promise<VNode> {
+    const name = textIn(form, "name");
+    if (await find(`${path}/${step(name)}`))
+      throw new Error("There is a group of that name. Choose another.");
+    return preview(name, form);
+  }
   return (
     <Card
       title="Host groups"
@@ -33,7 +39,7 @@ export function HostGroups(): VNode {
         <Action
           label="Create group"
           needs={MANAGE}
-          preview={(form) => preview(textIn(form, "name"), form)}
+          preview={previewNew}
           run={(form) => call("POST", path, { name: textIn(form, "name"), ...membersIn(form) })}
           done="Created the group."
         >

@@ -106,13 +106,18 @@ function Denials({ path }: { path: string }): VNode {
   async function preview(form: FormData): Promise<VNode> {
     if (!CRITERIA.some(([member]) => textIn(form, member)))
       return <p class="notice">Fill in what the TPMs have in common.</p>;
+    await checkName(form);
     return previewImpact(authority, { kind: "denials", name: textIn(form, "name"), object: denialIn(form) });
   }
   const all = useReading<({ name: string } & Record<string, string>)[]>(path);
-  async function deny(form: FormData): Promise<void> {
+  /** Returns the path of the new denial, and throws if that is taken. */
+  async function checkName(form: FormData): Promise<string> {
     const own = `${path}/${step(textIn(form, "name"))}`;
     if (await find(own)) throw new Error("There is a denial of that name. Choose another, or lift it first.");
-    await call("PUT", own, denialIn(form));
+    return own;
+  }
+  async function deny(form: FormData): Promise<void> {
+    await call("PUT", await checkName(form), denialIn(form));
   }
   return (
     <Card

@@ -94,11 +94,13 @@ function Dialog({
     setError("");
     try {
       const isConfirmed = !!question || (!!preview && !isPartialPreview);
-      const { warnings, cautions } = await asChange(isConfirmed || !!statesEffect, () => run(given, setBusy));
+      const work = (): Promise<unknown> => run(given, setBusy);
+      const { warnings, cautions } = await asChange(isConfirmed || !!statesEffect, work, question);
       dialog.current?.close();
       tell([done, ...(isConfirmed ? [] : warnings), ...cautions].join(" "));
     } catch (failure) {
-      if (failure instanceof ApiError && failure.check === "unconfirmed") setQuestion(failure.message);
+      if (failure instanceof ApiError && failure.check === "unconfirmed")
+        setQuestion([...new Set(`${question}\n${failure.message}`.trim().split("\n"))].join("\n"));
       else setError(reasonOf(failure));
     }
     setBusy("");

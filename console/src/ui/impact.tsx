@@ -19,18 +19,28 @@ interface Impact {
   denials: { matching: SomeHosts }[];
   unmatched: Unmatched[];
   unknown: string[];
+  /** What needs consent even if no known host loses a key. */
+  effects?: string[];
 }
 
 /** Asks the nodes which hosts a change would affect, and returns the preview for a dialog. */
 export async function previewImpact(authority: string, change: Target): Promise<VNode> {
   const body = change.object ? { put: [change] } : { erase: [change] };
-  const { losing, gaining, denials, unmatched, unknown } = await call<Impact>(
-    "POST",
-    `${ourAuthorityPath(authority)}/kms/impact`,
-    body,
-  );
+  const {
+    losing,
+    gaining,
+    denials,
+    unmatched,
+    unknown,
+    effects = [],
+  } = await call<Impact>("POST", `${ourAuthorityPath(authority)}/kms/impact`, body);
   return (
     <>
+      {effects.map((effect) => (
+        <p key={effect} class="notice bad">
+          {effect}
+        </p>
+      ))}
       {denials.map(({ matching }) => (
         <p key="denial" class={matching.count > 0 ? "notice" : "notice warning"}>
           It matches {count(matching.count, "known host")}. <HostNames {...matching} />
