@@ -92,6 +92,8 @@ inline const std::vector<example> examples{
     {{"rotation-unfinished"}, [](auto&, auto& c) { c.unmatched.emplace().emplace_back().kind = "rotation"; }},
     {{"keys-shared"}, [](auto&, auto& c) { c.key_providers->at(0).owners.emplace(); }},
     {{"old-keys-shared"}, [](auto&, auto& c) { c.key_providers->at(0).owners.emplace()["new_keys"] = "host"; }},
+    {{"root-keys-open"}, [](auto&, auto& c) { c.unmatched.emplace().emplace_back().kind = "root_keys"; }},
+    {{"machine-keys-shared"}, [](auto&, auto& c) { c.unmatched.emplace().emplace_back().kind = "machine_keys"; }},
     {{"enrolment-open"}, [](auto&, auto& c) { c.open_enrolment = true; }},
     {{"enrolment-opened"}, [](auto&, auto& c) { c.open_enrolment = c.is_enrolment_chosen = true; }},
     {{"strangers-admitted"}, [](auto& s, auto& c) { c.open_enrolment = false; s.unlisted_hosts = 1; }},

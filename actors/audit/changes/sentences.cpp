@@ -131,6 +131,7 @@ constexpr action_phrase action_phrases[] = {
     {"Providers.create-primary-key", "created", "create", "a primary key for provider {}"},
     {"Providers.confirm-backup", "confirmed", "confirm", "a backup of provider {}"},
     {"Providers.retire-primary-key", "retired", "retire", "a primary key of provider {}"},
+    {"Providers.close-unowned", "tightened", "tighten", "the owners of provider {}"},
     {"provider.create_primary_key", "created", "create", "a primary key for provider {}"},
     {"provider.rotate", "rotated", "rotate", "the primary key of provider {}"},
     {"BaseImages.import", "imported", "import", "an image into {}"},

@@ -129,6 +129,10 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
     {"old-keys-shared", severity::warning, "Key owners", own,
      "Old keys of {provider} stay shared. End that after the hosts have rewrapped them.",
      "{provider}: old keys stay shared; after hosts rewrapped them:"},
+    {"root-keys-open", severity::warning, "Key owners", own,
+     "Root keys of {provider} are from an earlier release: {detail}.", "{provider}: {detail}"},
+    {"machine-keys-shared", severity::warning, "Key owners", own,
+     "Keys of {provider} have no machine group: {detail}.", "{provider}: {detail}"},
     {"enrolment-open", severity::warning, "Enrolment", own,
      "Enrolment is open, so any machine with a trusted TPM can attest. It closes by itself once "
      "all hosts are bound.",
