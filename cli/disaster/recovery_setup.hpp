@@ -2,7 +2,6 @@
 // The site's recovery key, to which all its backups are encrypted.
 
 #include "cli/disaster/backup_secret.hpp"
-#include "cli/earlier/stored_secrets.hpp"
 #include "cli/session.hpp"
 #include "messages/protocol/overview.hpp"
 

@@ -4,6 +4,7 @@
 #include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/browsers/cluster_backup.hpp"
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/servers/backup_destination.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"
@@ -60,6 +61,11 @@ boost::json::object shown_recovery(const rooms& in) {
 
 async<> set_recovery_key(const rooms& in, call& c, gateway::backup_recipient key) {
   c.about.object = key.thumbprint;
+  if (const auto before = in.known->recovery().public_key;
+      !before.empty() && before != key.key.public_pem()) {
+    CUSTOS_CO_CHECK(require_consent(
+        c, "This replaces the recovery secret, so the old one will not open later backups."));
+  }
   co_return in.known->change_recovery([&](recovery_setting& setting) {
     if (std::exchange(setting.public_key, key.key.public_pem()) != key.key.public_pem()) {
       setting.former_secret_on.merge(std::exchange(setting.secret_on, {}));
