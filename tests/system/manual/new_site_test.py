@@ -81,7 +81,7 @@ class NewSite(unittest.TestCase):
         self.assertEqual(self.members(), [{"id": "web-1", "url": "outbound"}])
         self.assertEqual(set(re.findall(r" (\S+):\d+ ", host.run("ss -Hltn").stdout)), {"127.0.0.1"})
 
-        server.run("custos services strip")
+        server.run("custos services strip --yes")
         self.assertEqual(json.loads(host.run("custos-host status", check=False).stdout)["state"],
                          "unconfigured")
         server.run("custos services follow prod; custos host attest web-1; custos host quarantine web-1 on")
@@ -160,7 +160,7 @@ class NewSite(unittest.TestCase):
         self.assertIn("not bound to this machine's TPM", join("vault"))
         self.assertEqual(self.members(), [])
         self.assertIn("member of fleet", join("web-1"))
-        server.run("custos host-group set web --remove web-1")
+        server.run("custos host-group set web --remove web-1 --yes")
         self.assertIn("member of fleet", join("web-1"))
         self.assertEqual(self.custos("n1", "host-group get web")["hosts"], [])
         self.assertIn("used up", join("another"))

@@ -167,6 +167,7 @@ class Trial(unittest.TestCase):
 
         # What it says to type, typed in another terminal.
         typed = "\n".join(re.findall(r"(?m)^  ((?:cd|sh) .*)", said[said.index("In another terminal:"):]))
+        typed = typed.replace("host approve web-1", "host approve web-1 --yes")  # This test has no terminal.
         tried = subprocess.run(["/bin/sh", "-ec", f"{typed}\nsh web-1/run custos-host get-key data "
                                 "--format hex"], env=self.environment, check=False, stdin=subprocess.DEVNULL,
                                capture_output=True, text=True, timeout=DEMO_SECONDS_MAX)
