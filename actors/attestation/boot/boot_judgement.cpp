@@ -12,6 +12,7 @@
 #include "messages/protocol/attestation/evidence_error.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
+#include "messages/protocol/attestation/proven_claims.hpp"
 #include "messages/secure_boot_updates.hpp"
 
 #include <algorithm>
@@ -259,6 +260,8 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
   out.image = std::move(outcome.image);
   out.accepted_boot = std::move(approvals);
   out.facts = facts_of_boot(boot, out.image.get());
+  if (!out.secure_boot)
+    out.secure_boot = proven_secure_boot(out.facts.get());
   if (banked && (judged_pcrs(*out.image) & firmware_code_pcrs) != 0)
     out.firmware = firmware_name(firmware_of(*out.image, *banked));
   if (const auto bank = crypto::hash_alg_of(out.image->bank))

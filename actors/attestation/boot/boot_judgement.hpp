@@ -45,7 +45,7 @@ struct attested_boot {
 
 struct boot_judgement {
   std::shared_ptr<const base_image> image;
-  std::optional<bool> secure_boot; ///< its state, where the image demands one
+  std::optional<bool> secure_boot; ///< Its state, if the TPM proves it.
   std::optional<ima_outcome> ima;  ///< where the image demands a log
   std::vector<audit_finding> findings;
   std::vector<audit_finding> notes;   ///< as host_verdict has them

@@ -10,6 +10,7 @@
 #include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/ak_certificate.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/attestation/proven_claims.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
@@ -83,15 +84,17 @@ host_verdict refusal_for(const needed_approval& needed) {
 }
 
 /// `judged` may have failed for the IMA log alone, which the host sends again after the approval.
-host_verdict acceptance_with(const base_image& approved, const result<boot_judgement>& judged) {
+host_verdict acceptance_with(const base_image& approved, const result<boot_judgement>& judged,
+                             const boot_facts* boot) {
   const auto& image = judged ? *judged->image : approved;
   host_verdict out;
   out.accepted = true;
   out.image = image.name;
   out.image_version = image.version;
   out.image_name = image_name(image);
-  if (image.secure_boot)
-    out.secure_boot = judged ? judged->secure_boot : image.secure_boot->enabled;
+  out.secure_boot = judged ? judged->secure_boot : proven_secure_boot(boot);
+  if (!judged && image.secure_boot)
+    out.secure_boot = image.secure_boot->enabled;
   if (image.ima)
     out.ima_entries = 0;
   if (judged)
@@ -192,7 +195,8 @@ result<refused_boot> boot_to_accept(const kept_evidence& e, const appraisal_cont
     nearest->unmarked_initrds.clear();
   refused_boot out{to_bytes(byte_view(ek)), needed->boot, needed->whole_digest};
   out.refusal = refusal_for(*needed);
-  out.acceptance = acceptance_with(*context.policy->images().enforced(nearest->image), then);
+  out.acceptance = acceptance_with(*context.policy->images().enforced(nearest->image), then,
+                                   needed->measured.get());
   return out;
 }
 

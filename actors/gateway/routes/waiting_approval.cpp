@@ -209,9 +209,13 @@ async<http::response> show_approval(const node_ports& ports, const routed_reques
   const auto* const accepted = acceptance_in(*config, record);
   protocol::node_question out;
   auto then = describe_undecided(boot, accepted, out);
-  if (const auto image = approval_parameter(r, "image"); !image.empty())
+  if (const auto image = approval_parameter(r, "image"); !image.empty()) {
     then = keyprovider::expected_verdict(*config, image, approval_parameter(r, "image-name"),
                                          approval_parameter(r, "image-version"));
+    if (const auto stated = approval_parameter(r, "secure-boot");
+        !then->secure_boot && !stated.empty())
+      then->secure_boot = stated == "true";
+  }
   add_rejections(stored_boots_of(*config, host), boot.rejection_id, out);
   const auto tpms = tpm_after_approval(ports, r, accepted);
   if (then)
