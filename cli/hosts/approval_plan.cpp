@@ -5,10 +5,11 @@
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/earlier/missing_routes.hpp"
-#include "cli/earlier/undescribed_approvals.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/missed_keys.hpp"
+#include "cli/hosts/rollback_approval.hpp"
 #include "cli/images/host_boots.hpp"
+#include "cli/images/image_commands.hpp"
 #include "cli/readable.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
@@ -16,15 +17,18 @@
 #include "messages/protocol/attestation/boot_difference.hpp"
 #include "messages/protocol/attestation/change_facts.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/attestation/proven_claims.hpp"
+#include "messages/protocol/attestation/unusual_boot.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <map>
+#include <utility>
 
 namespace custos::cli {
 namespace bj = boost::json;
 namespace {
 
-result<bj::value> post_for_host(session& s, const std::string& host, const char* action,
+result<bj::value> post_for_host(session& s, const std::string& host, const std::string& action,
                                 const bj::value& body = {}) {
   return s.ask("POST", below(judged_hosts(s), "/" + segment(host) + action), body);
 }
@@ -40,25 +44,16 @@ result<protocol::host_report> settle_tpm(session& s, const approval_step& step) 
   if (now.digest != step.tpm->digest)
     return make_error(errc::revision_conflict,
                       step.host + " has shown another TPM meanwhile. Repeat the command");
-  if (admits) // Only the coordinator knows whether a forgotten host had another TPM, and then asks.
-    s.remarks().has_consent = false;
-  CUSTOS_TRY(const auto answer, post_for_host(s, step.host, admits ? "/admit" : "/replace-tpm"));
+  // Only the coordinator knows whether a forgotten host had another TPM, and then asks.
+  const bool had_consent =
+      std::exchange(s.remarks().has_consent, s.remarks().has_consent && !admits);
+  auto posted = post_for_host(s, step.host, admits ? "/admit" : "/replace-tpm");
+  s.remarks().has_consent = had_consent;
+  CUSTOS_TRY(const auto answer, std::move(posted));
   warn_of_missed_keys(s, answer, step.host, step.host);
   CUSTOS_TRY(status, attest_again(s, step.host));
   status.error = text_in(answer, "details").value_or(status.error);
   return status;
-}
-
-/// Works like approve_step(), but also succeeds if the refused boot has been approved since. Such a
-/// host is listed as waiting until it attests again.
-result<bj::object> approve_if_needed(session& s, const approval_step& step) {
-  auto approved = approve_step(s, step);
-  if (approved || step.change.empty() || step.is_next_boot ||
-      approved.failure().code != errc::not_found ||
-      approved.failure().reason != cause::boot_already_accepted)
-    return approved;
-  return protocol::encode(protocol::approval{
-      step.host, "", "", "", false, "its last boot was accepted already, and it has to try again"});
 }
 
 void add_question(session& s, approval_step& step, const std::string& query = {}) {
@@ -87,6 +82,8 @@ std::string preview_query(const approval_step& step, const previewed_boot& previ
   std::string out = "?image=" + segment(previewed.image);
   out += "&image-name=" + segment(previewed.image_name);
   out += "&image-version=" + segment(previewed.image_version);
+  if (const auto is_on = attestation::proven_secure_boot(previewed.boot.get()))
+    out += *is_on ? "&secure-boot=true" : "&secure-boot=false";
   if (step.tpm)
     out += step.lists_tpm ? "&tpm=listed" : "&tpm=unknown";
   return out;
@@ -107,6 +104,8 @@ void compare_with_last_boot(session& s, approval_step& step, const previewed_boo
 
 /// Returns the body with which the nodes approve only what the step has shown.
 bj::object seen_boot_of(const approval_step& step) {
+  if (step.is_idle())
+    return {{"boot", "none"}}; // No id fits, so a boot that comes meanwhile is not approved unseen.
   bj::object out;
   if (!step.change.empty())
     out["change"] = step.change;
@@ -117,6 +116,23 @@ bj::object seen_boot_of(const approval_step& step) {
   if (step.is_rejected)
     out["overrule"] = true;
   return out;
+}
+
+/// Nodes before 0.3.0 report no id of a boot, so the digest of its change takes that place.
+std::string id_of_judged_boot(const approval_step& step) {
+  if (step.is_idle())
+    return "";
+  return step.question && !step.question->boot.empty()
+             ? step.question->boot
+             : std::string(attestation::split_change(step.change).digest);
+}
+
+std::string id_of_previewed_boot(const approval_step& step, const previewed_boot& previewed) {
+  auto out = previewed.boot ? previewed.boot->id : "";
+  if (!step.tpm)
+    return out;
+  out += step.tpm->digest;
+  return crypto::hex(crypto::sha256(as_bytes(out))).substr(0, attestation::fact_digest_digits);
 }
 
 std::string why_rejected_is_left_out(const approval_step& step) {
@@ -158,22 +174,26 @@ void add_preview(session& s, approval_step& step, const previewed_boot& previewe
   step.has_facts = true;
   step.is_next_boot = false;
   step.preview = previewed;
+  step.id = id_of_previewed_boot(step, previewed);
   if (previewed.image.empty())
     return;
   add_question(s, step, preview_query(step, previewed));
   compare_with_last_boot(s, step, previewed);
 }
 
-approval_step plan_unseen_approval(session& s, const std::string& host, bool is_confirmed) {
-  approval_step out{host};
-  if (!is_confirmed)
-    return out;
-  add_question(s, out);
-  if (!out.question)
-    out.change = announced_change_in_verdict(s, host);
-  else if (out.question->next_boot)
-    out.change = out.question->change;
-  return out;
+std::string why_unusual(const approval_step& step) {
+  if (step.is_idle())
+    return "";
+  auto out =
+      attestation::why_unusual(step.question.value_or(protocol::approval_question()), step.facts);
+  return out.empty() && step.is_rejected ? "this boot was rejected" : out;
+}
+
+std::string coverage_gap_of(const approval_step& step) {
+  const auto covers = step.preview    ? step.preview->covers
+                      : step.question ? step.question->covers
+                                      : std::nullopt;
+  return covers && covers->has("no") ? protocol::gap_in_words(*covers) : "";
 }
 
 bool leave_out_rejected(const session& s, approval_plan& plan, std::size_t named) {
@@ -231,6 +251,7 @@ result<approval_step> plan_approval(session& s, const coordinator::host_state& h
   } else if (!previews) {
     add_question(s, out);
     adopt_change(out);
+    out.id = id_of_judged_boot(out);
     return out;
   }
   CUSTOS_TRY(const auto boot, fetch_host_boot(s, host.host));
@@ -257,7 +278,18 @@ approval_plan plan_approvals(session& s, const std::vector<coordinator::host_sta
   return out;
 }
 
+result<bj::value> send_approval(session& s, const approval_step& step) {
+  std::string query;
+  if (!why_unusual(step).empty())
+    query = "?unusual=true";
+  if (!coverage_gap_of(step).empty())
+    query.append(query.empty() ? "?" : "&").append(unchecked_kernel_parameter);
+  return post_for_host(s, step.host, "/approve" + query, seen_boot_of(step));
+}
+
 result<bj::object> approve_step(session& s, const approval_step& step) {
+  if (step.rollback != rollback_kind::none)
+    return approve_rollback(s, step);
   if (step.preview) {
     CUSTOS_TRY(const auto status, settle_tpm(s, step));
     if (status.state == "attested")
@@ -265,7 +297,10 @@ result<bj::object> approve_step(session& s, const approval_step& step) {
     if (step.change.empty() || !is_check_of_boot(status.check))
       return make_error(errc::attestation_failed, step.host + " is not attested: " + status.error);
   }
-  CUSTOS_TRY(auto answer, post_for_host(s, step.host, "/approve", seen_boot_of(step)));
+  auto sent = send_approval(s, step);
+  if (!sent && sent.failure().reason == cause::boot_already_accepted) // A coordinator of 0.3.0.
+    return unchanged_approval(step.host);
+  CUSTOS_TRY(auto answer, std::move(sent));
   if (!answer.is_object())
     return make_error(errc::malformed, "the coordinator answered without what it approved");
   if (s.uses_nodes())
@@ -274,8 +309,15 @@ result<bj::object> approve_step(session& s, const approval_step& step) {
   return std::move(answer.get_object());
 }
 
+bj::object unchanged_approval(const std::string& host) {
+  return {{"host", host}, {"unchanged", true}};
+}
+
 void show_approved(const session& s, const bj::object& approved) {
   const auto one = protocol::decode<protocol::approval>(approved);
+  if (json::is_true(approved, "unchanged"))
+    return s.show(bj::value(one.host + ": its last boot is accepted already, and no other one "
+                                       "waits. Nothing has changed."));
   const auto change =
       is_for_people(s) ? attestation::split_change(one.change).description : one.change;
   auto out = one.host + ": ";
@@ -293,7 +335,7 @@ void show_approved(const session& s, const bj::object& approved) {
 result<void> approve_each(session& s, const approval_plan& plan, bj::array& done) {
   std::size_t refused = 0;
   for (const auto& step : plan) {
-    const auto approved = approve_if_needed(s, step);
+    const auto approved = approve_step(s, step);
     done.push_back(approved
                        ? *approved
                        : bj::object{{"host", step.host}, {"error", approved.failure().message}});

@@ -8,6 +8,9 @@
 
 namespace custos::cli {
 
+/// Why a host is refused for an older state of its TPM.
+enum class rollback_kind : std::uint8_t { none, snapshot, clone };
+
 struct approval_step {
   std::string host;
   std::string change = {};   ///< The boot that is approved, as in host_verdict.
@@ -22,6 +25,12 @@ struct approval_step {
   std::optional<protocol::approval_question> question = {};
   std::string why_no_question = {}; ///< This is set if the coordinator was asked in vain.
   bool is_rejected = false;
+  /// The id that --boot takes. For a host with an untrusted TPM, it covers that TPM too.
+  std::string id = {};
+  rollback_kind rollback = rollback_kind::none; ///< If it is set, the step approves only that.
+
+  /// Returns whether no boot waits, so that the nodes can only confirm that or explain the refusal.
+  [[nodiscard]] bool is_idle() const { return !preview && question && !question->problem.empty(); }
 };
 using approval_plan = std::vector<approval_step>;
 
@@ -40,9 +49,11 @@ read_question(session& s, const std::string& host, const std::string& query = {}
 /// Makes a step describe a boot that the nodes have not judged, and adds what its approval grants.
 void add_preview(session& s, approval_step& step, const previewed_boot& previewed);
 
-/// Returns the step for a host that a script has named, and for which no question is shown. With
-/// `is_confirmed`, it also covers an announced or rejected boot.
-approval_step plan_unseen_approval(session& s, const std::string& host, bool is_confirmed);
+/// Returns why the step's boot must be named, or an empty text if it is ordinary.
+std::string why_unusual(const approval_step& step);
+
+/// Returns what the approval would leave unchecked although the image checks it, or an empty text.
+std::string coverage_gap_of(const approval_step& step);
 
 /// Returns the step for a waiting host. With `previews`, its boot is compared here in any case.
 result<approval_step> plan_approval(session& s, const coordinator::host_state& host,
@@ -58,8 +69,14 @@ approval_plan plan_approvals(session& s, const std::vector<coordinator::host_sta
 bool leave_out_rejected(const session& s, approval_plan& plan, std::size_t named);
 
 /// Carries out a step, and returns a protocol::approval. Fails if the boot has changed since the
-/// plan.
+/// plan. The caller must have checked that the step is named if it has to be.
 result<boost::json::object> approve_step(session& s, const approval_step& step);
+
+/// Starts the approval of a boot that the nodes have judged, and returns the answer of --task.
+result<boost::json::value> send_approval(session& s, const approval_step& step);
+
+/// Returns the result for a host that has nothing to approve.
+boost::json::object unchanged_approval(const std::string& host);
 
 /// Prints the result of approve_step() as a sentence.
 void show_approved(const session& s, const boost::json::object& approved);

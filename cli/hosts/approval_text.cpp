@@ -5,12 +5,14 @@
 #include "adapters/text/shell_word.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/earlier/undescribed_approvals.hpp"
+#include "cli/hosts/rollback_approval.hpp"
 #include "messages/protocol/attestation/change_facts.hpp"
 #include "messages/protocol/attestation/change_words.hpp"
 #include "messages/tpm_fingerprint.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
 #include <map>
+#include <tuple>
 
 namespace custos::cli {
 namespace {
@@ -18,7 +20,8 @@ namespace {
 struct change_group {
   const approval_step* first = nullptr;
   std::vector<std::string> hosts;
-  std::string unusual; ///< The reason why it stands out, if it does.
+  std::string unusual; ///< The reason why it must be named, if it must.
+  std::string alone;   ///< Otherwise, why it stands out among the others, if it does.
 };
 
 std::string labelled_line(std::string_view label, std::string_view value) {
@@ -30,18 +33,6 @@ std::string labelled_line(std::string_view label, std::string_view value) {
 std::string unchanged_parts_of(const approval_step& step) {
   return step.has_facts ? attestation::unchanged_in_words(step.facts)
                         : std::string(lists_in_sentence(step.change).unchanged);
-}
-
-/// Returns the most serious reason why a step stands out by itself, or an empty text.
-std::string why_unusual(const approval_step& step) {
-  if (step.question && step.question->moves_host())
-    return "it moves from the image " + step.question->last_image + " to " +
-           step.question->image_name;
-  if (step.is_rejected)
-    return "this boot was rejected";
-  if (step.facts.unusual.empty() && step.question && step.question->other_rejected)
-    return "another boot of this host was rejected";
-  return step.facts.unusual;
 }
 
 /// Returns what the change compares with, or an empty text for the host's last accepted boot.
@@ -89,8 +80,8 @@ std::string describe_grants(const approval_step& step) {
   if (!question.unchecked_withdrawals.empty())
     out += labelled_line("caution:   ", "without a log, it passes even with the withdrawn " +
                                             text::joined(question.unchecked_withdrawals));
-  if (question.covers)
-    out += labelled_line("caution:   ", "the approval " + protocol::gap_in_words(*question.covers));
+  if (const auto& covers = step.preview ? step.preview->covers : question.covers)
+    out += labelled_line("caution:   ", "the approval " + protocol::gap_in_words(*covers));
   if (question.rejected)
     out += labelled_line("rejected:  ", attestation::rejection_in_words(*question.rejected));
   else if (question.other_rejected)
@@ -157,11 +148,11 @@ std::vector<change_group> groups_of(const approval_plan& plan) {
   for (auto& [key, group] : by_text) {
     if (group.unusual.empty() && hosts_by_change[key.first] == 1 && largest > 1 &&
         !group.first->change.empty())
-      group.unusual = why_alone(*group.first, plan);
+      group.alone = why_alone(*group.first, plan);
     out.push_back(std::move(group));
   }
   std::ranges::stable_sort(out, {}, [](const change_group& one) {
-    return std::pair(one.unusual.empty(), one.hosts.size());
+    return std::tuple(one.unusual.empty(), one.alone.empty(), one.hosts.size());
   });
   return out;
 }
@@ -180,8 +171,11 @@ std::string about_new_model(const approval_step& step) {
 std::string describe_group(const change_group& group) {
   const auto& step = *group.first;
   auto out = text::joined(group.hosts) + (step.is_next_boot ? ", at the next boot" : "");
-  out += group.unusual.empty() ? "\n" : " (UNUSUAL: " + text::printable(group.unusual) + ")\n";
-  return out + describe_change(step);
+  if (!group.unusual.empty())
+    out += " (UNUSUAL: " + text::printable(group.unusual) + ")";
+  else if (!group.alone.empty())
+    out += " (" + group.alone + ")";
+  return out + "\n" + describe_change(step);
 }
 
 std::string describe_tpm_step(const approval_step& step, const untrusted_tpm& tpm,
@@ -236,9 +230,22 @@ std::string describe_plan(approval_plan plan, const terminal& to) {
   if (to.is_attached)
     std::ranges::sort(plan, text::natural_less, &approval_step::host);
   std::string out;
+  std::erase_if(plan, [&out](const approval_step& step) {
+    if (step.rollback != rollback_kind::none)
+      out.append(describe_rollback(step)).append("\n");
+    return step.rollback != rollback_kind::none;
+  });
   for (const auto& group : groups_of(plan))
     out += describe_group(group) + (to.is_attached ? about_new_model(*group.first) : "");
   return out + describe_tpms(plan, to.is_attached);
+}
+
+std::string describe_ids(const approval_plan& plan) {
+  std::string out;
+  for (const auto& step : plan)
+    if (!step.id.empty())
+      out += labelled_line("", step.id + "  " + step.host);
+  return out.empty() ? out : "Ids for --boot, which approves only these boots\n" + out;
 }
 
 boost::json::array json_of_plan(const approval_plan& plan) {
@@ -246,6 +253,12 @@ boost::json::array json_of_plan(const approval_plan& plan) {
   for (const auto& step : plan) {
     boost::json::object one{
         {"host", step.host}, {"change", step.change}, {"next_boot", step.is_next_boot}};
+    if (!step.id.empty())
+      one["boot"] = step.id;
+    if (step.rollback != rollback_kind::none) {
+      one["rollback"] = true;
+      one["clone"] = step.rollback == rollback_kind::clone;
+    }
     if (step.has_facts)
       one["change_facts"] = protocol::encode(step.facts);
     if (const auto unusual = why_unusual(step); !unusual.empty())
@@ -255,6 +268,8 @@ boost::json::array json_of_plan(const approval_plan& plan) {
       if (step.preview) { // The nodes' own verdict is about another boot, or none.
         question.boot.clear();
         question.problem.clear();
+        question.unusual.clear();
+        question.covers = step.preview->covers;
       }
       const auto members = protocol::encode(question);
       one.insert(members.begin(), members.end()); // This keeps the members above.

@@ -9,6 +9,9 @@ namespace custos::cli {
 /// Returns the boots in groups of equal changes, the unusual ones first, and then the TPMs.
 std::string describe_plan(approval_plan plan, const terminal& to = this_terminal());
 
+/// Returns a line for each step with the id that --boot takes.
+std::string describe_ids(const approval_plan& plan);
+
 /// Returns what has changed in a step's boot, in words.
 std::string changed_parts_of(const approval_step& step);
 

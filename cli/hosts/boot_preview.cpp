@@ -41,10 +41,26 @@ result<previewed_boot> boot_preview::of(const golden_host& host) {
   out.image_name = image_name(*image);
   out.image_version = image->version;
   out.boot = facts_of_boot(boot, image.get());
+  if (const auto of_image = protocol::coverage_of_image(*image); needed && out.boot)
+    if (auto covered = protocol::coverage_of_own_boot(of_image, *out.boot); covered != of_image)
+      out.covers = std::move(covered);
   const auto banked = in_bank_of(*image, boot);
   if (banked && (!needed || (pcrs_of(needed->boot) & ~(1U << commands_pcr | 1U << files_pcr)) == 0))
     out.software = software_digest(*image, boot, banked->quoted);
   return out;
+}
+
+bool accepts_boot(base_image image, const golden_host& host) {
+  using namespace attestation;
+  const auto banks = banks_of(host.reported);
+  const auto measured = measured_boot::read(host.event_log, {}, banks);
+  if (!measured)
+    return false;
+  object_index<base_image> only;
+  const auto name = image.name;
+  only.set(name, std::make_shared<const base_image>(std::move(image)));
+  const image_index images(std::move(only));
+  return !images.find({banks, measured->log(), measured->replayed(), &measured->before_os()}).why;
 }
 
 } // namespace custos::cli

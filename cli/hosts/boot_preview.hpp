@@ -7,6 +7,7 @@
 #include "cli/session.hpp"
 #include "messages/boot_change.hpp"
 #include "messages/boot_facts.hpp"
+#include "messages/protocol/image_coverage.hpp"
 
 namespace custos::cli {
 
@@ -19,6 +20,7 @@ struct previewed_boot {
   boot_change facts = {}; ///< The facts of `change`.
   std::string image_name = {}, image_version = {};
   facts_ptr boot = {}; ///< The facts of the boot, if an image is near.
+  std::optional<protocol::image_coverage> covers = {}; ///< As in protocol::node_question.
 };
 
 class boot_preview {
@@ -37,5 +39,8 @@ private:
   attestation::image_ptr planned_;
   std::unique_ptr<const attestation::image_index> images_;
 };
+
+/// Returns whether the image accepts the host's boot without an approval.
+bool accepts_boot(base_image image, const golden_host& host);
 
 } // namespace custos::cli

@@ -19,6 +19,7 @@
 #include "messages/boot_rule.hpp"
 #include "messages/checks.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/protocol/attestation/unusual_boot.hpp"
 #include "messages/protocol/host_report.hpp"
 #include "messages/tpm_fingerprint.hpp"
 
@@ -47,23 +48,84 @@ result<bj::object> describe_tpm(session& s, const std::string& host,
   return out;
 }
 
+std::string version_to_make(const first_host_request& asked) {
+  return asked.version.empty() ? "1" : asked.version;
+}
+
 result<base_image> image_of_boot(session& s, const first_host_request& asked,
                                  const golden_host& golden) {
   image_options options;
   options.name = asked.image;
-  options.version = asked.version;
+  options.version = version_to_make(asked);
   return make_image(s, options, {golden});
 }
 
-/// Returns a preview that also knows the image, if that is going to be imported.
-result<boot_preview> preview_with(session& s, base_image image, bool is_imported) {
+/// Returns a preview that also knows the image that is going to be imported.
+result<boot_preview> preview_with(session& s, std::optional<base_image> image) {
+  if (!image)
+    return boot_preview(s);
   CUSTOS_TRY(const auto existing, present_images(s));
-  const auto name = image_name(image);
-  CUSTOS_TRY(image.name, coordinator::place_of(existing, {image.name, name, image.version}));
-  if (image.name != name)
-    image.version_of = name;
-  return boot_preview(s,
-                      is_imported ? std::make_shared<const base_image>(std::move(image)) : nullptr);
+  const auto name = image_name(*image);
+  CUSTOS_TRY(image->name, coordinator::place_of(existing, {image->name, name, image->version}));
+  if (image->name != name)
+    image->version_of = name;
+  return boot_preview(s, std::make_shared<const base_image>(*std::move(image)));
+}
+
+/// Returns the version with which the host is attested, or an empty one if it is not.
+image_version attested_version(const std::vector<image_version>& existing,
+                               const protocol::host_report& status) {
+  if (status.state != "attested")
+    return {};
+  const auto found = std::ranges::find(existing, status.image.name, &image_version::object);
+  return found != existing.end()
+             ? *found
+             : image_version{status.image.name, status.image.name, status.image.version};
+}
+
+bool is_asked_version(const image_version& one, const first_host_request& asked) {
+  return one.name == asked.image && (asked.version.empty() || one.version == asked.version);
+}
+
+/// A second image of the same boot would compete with the first for all of its hosts.
+error accepted_by_other_image(const first_host_request& asked, const std::string& other) {
+  return make_error(errc::attestation_failed,
+                    "no image " + asked.image + " was made, because the image " + other +
+                        " accepts the boot of " + asked.host +
+                        ". To keep that image, approve the host without --as-image. If the boot is "
+                        "approved for this host alone, add --withdraw first");
+}
+
+error version_has_other_boot(const first_host_request& asked) {
+  return make_error(errc::attestation_failed,
+                    "the image " + asked.image + " " + version_to_make(asked) +
+                        " exists and has another boot. If this host is of the same kind, run "
+                        "`custos host approve " +
+                        text::shell_operand(asked.host) +
+                        "`. Otherwise choose another name, or --image-version");
+}
+
+/// Returns whether the boot has to be imported. Fails if that would not give the host the image.
+result<bool> needs_import(session& s, const first_host_request& asked,
+                          const protocol::host_report& status, const golden_host& golden) {
+  CUSTOS_TRY(const auto existing, present_images(s));
+  auto accepting = attested_version(existing, status);
+  if (status.check == checks::ek_not_trusted) // The nodes have not judged the boot.
+    if (const auto previewed = boot_preview(s).of(golden); previewed && previewed->change.empty())
+      accepting = {previewed->image, previewed->image_name, previewed->image_version};
+  if (is_asked_version(accepting, asked))
+    return false;
+  if (!accepting.name.empty() && accepting.name != asked.image)
+    return accepted_by_other_image(asked, accepting.name);
+  const auto same = std::ranges::find_if(existing, [&asked](const image_version& one) {
+    return one.name == asked.image && one.version == version_to_make(asked);
+  });
+  if (same == existing.end())
+    return true;
+  CUSTOS_TRY(auto stored, fetch_image(s, same->object));
+  if (!accepts_boot(std::move(stored), golden))
+    return version_has_other_boot(asked);
+  return false;
 }
 
 /// Returns what the named host gains by the image, and how its boot differs from its last one.
@@ -127,27 +189,24 @@ bj::array describe_boot(const golden_host& golden) {
   return out;
 }
 
-result<void> ask_for_consent(const session& s, const first_host_request& asked, bool trusts_tpm,
-                             const approval_plan& equal) {
-  if (asked.yes)
-    return {};
-  const auto refusal =
-      field_error(errc::invalid_argument, "--yes",
-                  "without a terminal, this option is needed. Nothing has changed");
-  if (!can_prompt(s))
-    return refusal;
+/// Checks the plan of the named host and the hosts that come with it, and asks once.
+result<void> ask_for_consent(const session& s, const first_host_request& asked,
+                             const approval_step& own, bool imports, const approval_plan& equal) {
+  // --as-image names the move.
+  const auto unusual = attestation::why_unusual_apart_from_move(
+      own.question.value_or(protocol::approval_question()), own.facts);
+  CUSTOS_TRY(auto effect, check_named_step(s, asked.names, own, imports ? unusual : ""));
+  const auto as_image = "accepts the boot of " + asked.host + " from all your hosts as the image " +
+                        asked.image + ".";
   if (!equal.empty())
-    return prompt(s,
-                  "This approves the TPMs and boots of all " + std::to_string(equal.size() + 1) +
-                      " hosts above, and accepts the boot of " + asked.host +
-                      " from all your hosts as the image " + asked.image +
-                      ". Agree only if you know that all of them are in a good state.",
-                  refusal);
-  return prompt(s,
-                std::string(trusts_tpm ? "This approves this one TPM, and " : "This ") +
-                    "accepts this boot from all your hosts as the image " + asked.image +
-                    ". Agree only if you know that " + asked.host + " is in a good state.",
-                refusal);
+    effect += "This approves the TPMs and boots of all " + std::to_string(equal.size() + 1) +
+              " hosts above, and " + as_image +
+              " Agree only if you know that all of them are in a good state.";
+  else
+    effect += std::string(own.lists_tpm ? "This approves this one TPM, and " : "This ") +
+              "accepts this boot from all your hosts as the image " + asked.image +
+              ". Agree only if you know that " + asked.host + " is in a good state.";
+  return require_consent(s, effect);
 }
 
 /// Fails unless the host is attested or the nodes have refused only its boot.
@@ -160,23 +219,36 @@ result<void> check_only_boot_is_refused(const protocol::host_report& status) {
                                                   ", and an image would not help: " + status.error);
 }
 
-result<protocol::host_report> import_boot(session& s, const std::string& host,
-                                          const base_image& image) {
+result<protocol::host_report> import_boot(session& s, const first_host_request& asked,
+                                          base_image image) {
   CUSTOS_TRY(const auto existing, present_images(s));
   CUSTOS_TRY(const auto object,
              coordinator::place_of(existing, {image.name, image_name(image), image.version}));
-  CUSTOS_CHECK(check_before_import(s, host, image, object));
+  CUSTOS_CHECK(fit_to_quoted_pcrs(s, image, [&](const base_image& one) {
+    return check_before_import(s, asked.host, one, object, existing);
+  }));
   CUSTOS_TRY(const auto document, document_of(image));
-  const auto imported = s.ask("POST", below(base_images_path(s), "?action=import"), document);
+  std::string query = "?action=import";
+  if (asked.names.unchecked_kernel)
+    query.append("&").append(unchecked_kernel_parameter);
+  const auto imported = s.ask("POST", below(base_images_path(s), query), document);
   if (!imported && imported.failure().code == errc::already_exists)
-    return make_error(errc::attestation_failed,
-                      "the image " + image.name + " " + image.version +
-                          " exists and has another boot. If this host is of the same kind, run "
-                          "`custos host approve " +
-                          text::shell_operand(host) +
-                          "`. Otherwise choose another name, or --image-version");
+    return version_has_other_boot(asked);
   CUSTOS_CHECK(imported);
-  return attest_after_change(s, host);
+  return attest_after_change(s, asked.host);
+}
+
+void show_planned_image(const session& s, bj::object& shown, const approval_plan& own,
+                        const approval_plan& equal, bool with_ids) {
+  if (s.options().output == "json") {
+    if (!own.empty())
+      shown["approval"] = json_of_plan(own).front();
+    return;
+  }
+  s.show(shown);
+  std::cout << (own.empty() ? "" : "\n") << describe_plan(own)
+            << (equal.empty() ? "" : "\nThese hosts are approved with it:\n")
+            << describe_plan(equal) << (with_ids ? describe_ids(own) : "");
 }
 
 /// Adds the TPM and the boot to `shown`, sets `equal` to the hosts that --like adds, and returns
@@ -196,34 +268,37 @@ result<protocol::host_report> approve_refused(session& s, const first_host_reque
   }
   CUSTOS_TRY(shown["tpm"], describe_tpm(s, asked.host, tpm));
   CUSTOS_TRY(const auto golden, fetch_golden_host(s, asked.host));
-  CUSTOS_TRY(const auto image, image_of_boot(s, asked, golden));
+  CUSTOS_TRY(const bool imports, needs_import(s, asked, status, golden));
+  std::optional<base_image> image;
+  if (imports) {
+    CUSTOS_TRY(image, image_of_boot(s, asked, golden));
+  }
   shown["boot"] = describe_boot(golden);
-  CUSTOS_TRY(auto preview, preview_with(s, image, status.state != "attested"));
+  CUSTOS_TRY(auto preview, preview_with(s, image));
+  const auto own = plan_golden_host(s, asked.host, golden, tpm, preview);
   if (asked.like) {
     CUSTOS_TRY(equal, plan_equal_hosts(s, asked.host, golden, preview));
+    leave_out_unusual(s, asked.names, equal, 0, imports ? why_unusual(own) : "");
   }
-  approval_plan own;
-  if (status.state != "attested")
-    own.push_back(plan_golden_host(s, asked.host, golden, tpm, preview));
-  if (s.options().output != "json") {
-    s.show(shown);
-    std::cout << (own.empty() ? "" : "\n") << describe_plan(own)
-              << (equal.empty() ? "" : "\nThese hosts are approved with it:\n")
-              << describe_plan(equal);
-  } else if (!own.empty()) {
-    shown["approval"] = json_of_plan(own).front();
-  }
-  if (asked.dry_run)
+  const bool changes_own = imports || tpm;
+  if (!changes_own && equal.empty())
     return status;
-  CUSTOS_CHECK(ask_for_consent(s, asked, tpm.has_value(), equal));
+  show_planned_image(s, shown, approval_plan(changes_own ? 1 : 0, own), equal, asked.dry_run);
+  if (asked.dry_run) {
+    CUSTOS_CHECK(check_reviewed(asked.names, own));
+    return status;
+  }
+  if (image)
+    CUSTOS_CHECK(check_kernel_coverage(*image, asked.names.unchecked_kernel));
+  CUSTOS_CHECK(ask_for_consent(s, asked, own, imports, equal));
   if (tpm) {
     CUSTOS_TRY(status, trust_one_tpm(s, asked.host, *tpm));
     CUSTOS_CHECK(check_only_boot_is_refused(status));
   }
-  if (status.state == "attested")
+  if (!image)
     return status;
-  CUSTOS_TRY(status, import_boot(s, asked.host, image));
-  offer_update_rule(s, image, golden);
+  CUSTOS_TRY(status, import_boot(s, asked, *image));
+  offer_update_rule(s, *image, golden);
   return status;
 }
 
@@ -236,32 +311,33 @@ result<void> approve_as_image(session& s, const first_host_request& asked) {
         errc::invalid_argument,
         "an image cannot be named \"" + asked.image +
             "\". Choose a name of A-Z a-z 0-9 . _ - that begins with a letter or digit");
-  if (!asked.dry_run && !s.options().yes &&
-      lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
+  if (!asked.dry_run && lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
     return make_error(errc::forbidden, "your role may not make images. Ask an administrator");
   CUSTOS_TRY(auto status, attest_again(s, asked.host));
   bj::object shown{{"host", asked.host}};
   approval_plan equal;
+  CUSTOS_TRY(const auto before, present_images(s));
   // With --like, a repetition takes the hosts that have joined since.
-  if (status.state != "attested" || asked.like) {
+  if (!is_asked_version(attested_version(before, status), asked) || asked.like) {
     CUSTOS_TRY(status, approve_refused(s, asked, status, shown, equal));
   }
   if (asked.dry_run) {
+    s.set_exit_code(0);
     shown["others"] = json_of_plan(equal);
     s.show(s.options().output == "json" ? bj::value(shown) : bj::value("Nothing has changed."));
     return {};
   }
   if (status.state != "attested")
     return make_error(errc::attestation_failed, asked.host + " is not attested: " + status.error);
-  if (status.image.name != asked.image &&
-      !(status.image.name.starts_with(asked.image + "-") && status.image.version == asked.version))
-    warn("No image " + asked.image + " was made, because another image accepts this boot.");
   shown["image"] = status.image.name;
+  auto sentence = asked.host + " is attested with the image " + status.image.name + ".";
+  if (!asked.version.empty() && status.image.version != asked.version) {
+    shown["version"] = asked.version;
+    sentence += " Version " + asked.version + " accepts its boot too.";
+  }
   auto others =
       asked.like ? approve_each(s, equal, shown["others"].emplace_array()) : result<void>();
-  s.show(s.options().output == "json"
-             ? bj::value(shown)
-             : bj::value(asked.host + " is attested with the image " + status.image.name + "."));
+  s.show(s.options().output == "json" ? bj::value(shown) : bj::value(sentence));
   return others;
 }
 

@@ -6,26 +6,29 @@
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/hosts/approval_consent.hpp"
 #include "cli/hosts/approval_text.hpp"
 #include "cli/hosts/first_host.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/host_pages.hpp"
 #include "cli/hosts/host_reject_command.hpp"
 #include "cli/hosts/host_table.hpp"
+#include "cli/hosts/host_withdrawal.hpp"
 #include "cli/hosts/rollback_approval.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_firmware.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/warn.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/change_facts.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
-#include "messages/protocol/earlier/change_sentence.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
 #include <iostream>
+#include <set>
 #include <span>
 
 namespace custos::cli {
@@ -41,40 +44,63 @@ struct approve_arguments {
   std::vector<std::string> hosts;
   bool all = false;
   bool like = false;
-  bool yes = false;
   bool withdraw = false;
-  bool trust_tpm = false;
   bool dry_run = false;
+  approval_names names;
   std::string image;
-  std::string version = "1";
+  std::string version;
 };
 
 /// Returns all hosts. A next boot shows only beside a verdict, so hosts whose node is away first
-/// attest to another one.
-result<std::vector<coordinator::listed_host>> confirmed_hosts(session& s) {
+/// attest to another one. If `only` has names, the other hosts are not asked.
+result<std::vector<coordinator::listed_host>> confirmed_hosts(session& s,
+                                                              std::span<const std::string> only) {
   constexpr std::size_t attestations_max = 100;
+  const auto is_unconfirmed = [only](const host_state& host) {
+    return host.state == "unconfirmed" && (only.empty() || std::ranges::contains(only, host.host));
+  };
   CUSTOS_TRY(auto all, read_hosts(s, {}));
   std::size_t asked = 0;
   for (const auto& host : all)
-    if (host.state == "unconfirmed" && !s.uses_nodes() && asked++ < attestations_max &&
+    if (is_unconfirmed(host) && !s.uses_nodes() && asked++ < attestations_max &&
         !s.ask("POST", below(trusted_hosts(s), "/" + segment(host.host) + "/attest")))
       break; // The warning below covers the rest.
   if (asked != 0) {
     CUSTOS_TRY(all, read_hosts(s, {}));
   }
-  if (const auto left = std::ranges::count(all, "unconfirmed", &host_state::state); left != 0)
+  if (const auto left = std::ranges::count_if(all, is_unconfirmed); left != 0)
     s.warn("no node that answers has a verdict on " + std::to_string(left) +
            " of the hosts, so they may be waiting too. Run `custos host attest --all`, and repeat "
            "this command");
   return all;
 }
 
-result<std::vector<host_state>> waiting_hosts(session& s, bool includes_rejected) {
-  CUSTOS_TRY(const auto all, confirmed_hosts(s));
-  if (const auto count = std::ranges::count(all, checks::clock, &host_state::check); count != 0)
-    s.warn("this leaves out " + std::to_string(count) +
-           " of the hosts, which are refused for their TPM's clock. `custos host list` shows them. "
-           "If one has returned to a snapshot, approve it by name");
+/// Warns of the hosts that are refused for their TPM's clock, and returns the steps for those that
+/// have returned to a snapshot.
+approval_plan rollbacks_among(session& s, const std::vector<coordinator::listed_host>& all) {
+  approval_plan out;
+  std::size_t others = 0;
+  for (const auto& host : all) {
+    if (host.check != checks::clock)
+      continue;
+    if (const auto kind = rollback_of(s, host.host); kind != rollback_kind::none)
+      out.push_back({.host = host.host, .rollback = kind});
+    else
+      ++others;
+  }
+  if (others != 0)
+    s.warn("this leaves out " + std::to_string(others) +
+           " of the hosts, which are refused for their TPM's clock. `custos host list` shows them");
+  return out;
+}
+
+std::string rollback_advice(const approval_step& step) {
+  return "it has returned to a snapshot. If you expected that, approve it by name: `" +
+         command_for_step(step) + "`";
+}
+
+std::vector<host_state> waiting_among(const std::vector<coordinator::listed_host>& all,
+                                      bool includes_rejected) {
   std::vector<host_state> out;
   std::ranges::copy_if(all, std::back_inserter(out), [includes_rejected](const host_state& host) {
     return is_waiting(host) || (includes_rejected && host.is_rejected);
@@ -82,9 +108,9 @@ result<std::vector<host_state>> waiting_hosts(session& s, bool includes_rejected
   return out;
 }
 
-/// A script trusts no TPM unless it asks for that, because earlier releases did not.
+/// --yes does not cover a TPM. That takes --trust-tpm, or a question that names it.
 bool includes_tpms(const session& s, const approve_arguments& a) {
-  return !s.uses_nodes() && (a.trust_tpm || a.dry_run || !s.options().yes);
+  return !s.uses_nodes() && (a.names.trust_tpm || a.dry_run || asks_person(s));
 }
 
 /// Removes the hosts that are refused only for their TPM, and names the way to include them.
@@ -106,7 +132,10 @@ void report_none_waiting(const session& s) {
 }
 
 result<void> list_waiting(session& s) {
-  CUSTOS_TRY(auto hosts, waiting_hosts(s, false));
+  CUSTOS_TRY(const auto all, confirmed_hosts(s, {}));
+  for (const auto& step : rollbacks_among(s, all))
+    s.warn(step.host + " is not listed, because " + rollback_advice(step));
+  auto hosts = waiting_among(all, false);
   if (!is_for_people(s))
     leave_out_tpms(hosts);
   if (hosts.empty() && s.options().output != "json") {
@@ -119,55 +148,40 @@ result<void> list_waiting(session& s) {
   return {};
 }
 
-/// Nodes keep no boot of a host whose TPM they do not accept, so they cannot explain that case.
-error explain_missing_boot(const session& s, const std::string& host, error why) {
-  // The exit code depends on the last call of `s`, so this needs a session of its own, which would
-  // ask a user for the password again.
-  if ((why.code != errc::not_found && why.code != errc::forbidden) || s.uses_nodes() ||
-      !s.options().user.empty())
-    return why;
-  session asking(s.options());
-  const auto statuses = host_statuses(asking);
-  const auto command = "`custos host approve " + text::shell_operand(host);
-  if (!statuses)
-    return why;
-  const auto& status = json::object_of(json::object_of(*statuses, host), "status");
-  if (json::text_of(status, "check") == checks::clock)
-    why.message = host + " is refused for its TPM's clock, and has to wait or leave its quarantine "
-                         "first. `custos host list` shows which";
-  else if (is_check_of_tpm(json::text_of(status, "check")))
-    why.message = "the TPM of " + host + " is not trusted for it. To see it, run " + command +
-                  " --dry-run`, and to trust it, " + command + " --trust-tpm --yes`";
-  return why;
-}
-
-/// Shows the plan and asks once. A script needs --yes only for TPMs, next boots, rejected boots and
-/// hosts that it has not named. Returns whether a person has seen the plan.
+/// Checks the named steps, and asks once. It asks nothing if no step would change anything.
+/// Returns whether a person has seen the plan.
 result<bool> confirm_plan(const session& s, const approve_arguments& a, const approval_plan& plan,
                           const std::string& also) {
+  std::string explicit_part;
+  std::vector<std::string> hosts;
+  for (const auto& step : plan) {
+    if (std::ranges::contains(a.hosts, step.host)) {
+      CUSTOS_TRY(const auto sentences, check_named_step(s, a.names, step, why_unusual(step)));
+      explicit_part += sentences;
+    }
+    if (!step.is_idle())
+      hosts.push_back(step.host);
+  }
+  if (hosts.empty())
+    return false;
   const bool has_tpms =
       std::ranges::any_of(plan, [](const approval_step& one) { return one.tpm.has_value(); });
-  const bool needs_yes =
-      has_tpms || a.all || plan.size() > a.hosts.size() ||
-      std::ranges::any_of(plan, &approval_step::is_next_boot) ||
-      (!s.options().yes && std::ranges::any_of(plan, &approval_step::is_rejected));
-  if (a.yes || (!needs_yes && s.options().yes))
-    return false;
-  const auto named = std::span(plan).first(std::min(plan.size(), named_hosts_max));
-  auto names = text::joined(named, ", ", &approval_step::host);
-  if (named.size() < plan.size())
-    names += " and " + std::to_string(plan.size() - named.size()) + " more";
-  const auto refusal = field_error(errc::invalid_argument, "--yes",
-                                   "without a terminal, this option is needed to approve " + names +
-                                       ". Nothing has changed");
-  if (!can_prompt(s))
-    return refusal;
-  std::cout << describe_plan(plan) << also;
-  CUSTOS_CHECK(prompt(s,
-                      has_tpms ? "This approves the boots and the TPMs above."
-                               : "This approves the boots above.",
-                      refusal));
-  return true;
+  const std::string what = has_tpms ? "the boots and the TPMs" : "the boots";
+  if (asks_person(s)) {
+    auto boots = plan; // The question itself describes a rollback that no option has named.
+    std::erase_if(boots, [&](const approval_step& step) {
+      return step.rollback != rollback_kind::none && !a.names.rollback;
+    });
+    std::cout << describe_plan(boots) << also;
+    CUSTOS_CHECK(require_consent(
+        s, explicit_part + (boots.empty() ? "Approve it?" : "This approves " + what + " above.")));
+    return true;
+  }
+  auto names = text::joined(std::span(hosts).first(std::min(hosts.size(), named_hosts_max)));
+  if (hosts.size() > named_hosts_max)
+    names += " and " + std::to_string(hosts.size() - named_hosts_max) + " more";
+  CUSTOS_CHECK(require_consent(s, "This approves " + what + " of " + names + "."));
+  return false;
 }
 
 /// Returns whether `other` has the same change digest as `named`. Warns of a host that only looks
@@ -193,50 +207,90 @@ bool is_alike(const approval_step& named, const approval_step& other) {
   return false;
 }
 
-/// Returns what to do about a host that has nothing to approve.
-std::string why_not_waiting(session& s, const std::string& name) {
-  const auto all = read_hosts(s, {});
-  if (all && std::ranges::any_of(*all, [&name](const host_state& one) {
-        return one.host == name && one.state == "quarantined";
-      }))
-    return "It is in quarantine, which an administrator ends with `custos host quarantine " +
-           text::shell_operand(name) + " off`";
-  return "If it has a new mainboard, start it with its recovery key first, and try again after a "
-         "minute";
+/// Returns a host of the list. For any other, it fails with the coordinator's error unless a node
+/// knows the host.
+result<host_state> find_named_host(session& s, const std::vector<coordinator::listed_host>& all,
+                                   const std::string& name) {
+  if (const auto listed = std::ranges::find(all, name, &host_state::host); listed != all.end())
+    return host_state(*listed);
+  CUSTOS_CHECK(s.ask("GET", below(judged_hosts(s), "/" + segment(name))));
+  host_state out;
+  out.host = name;
+  return out;
 }
 
-/// Returns the steps for the named hosts, followed by those that --all or --like adds.
-result<approval_plan> plan_of(session& s, const approve_arguments& a) {
-  approval_plan out;
-  if (!a.all && !a.like && !a.trust_tpm && !a.dry_run && s.options().yes) {
-    for (const auto& name : a.hosts)
-      out.push_back(plan_unseen_approval(s, name, a.yes || s.options().yes));
-    return out;
+/// Returns the step for a host that the caller has named. Fails if no approval can help it.
+result<approval_step> plan_named_host(session& s, const approve_arguments& a, host_state host,
+                                      boot_preview& preview) {
+  const auto command = "`custos host approve " + text::shell_operand(host.host);
+  if (host.state == "quarantined")
+    return make_error(errc::forbidden, host.host +
+                                           " is in quarantine, which an administrator ends "
+                                           "with `custos host quarantine " +
+                                           text::shell_operand(host.host) + " off`");
+  if (const auto kind = rollback_of(s, host.host); kind != rollback_kind::none) {
+    if (a.like)
+      return field_error(errc::invalid_argument, "--like",
+                         host.host + " has returned to a snapshot. Approve it without this option");
+    return approval_step{.host = host.host, .rollback = kind};
   }
-  CUSTOS_TRY(auto hosts, waiting_hosts(s, true));
-  if (!includes_tpms(s, a))
-    leave_out_tpms(hosts);
+  if (host.check == checks::clock)
+    return make_error(errc::attestation_failed,
+                      host.host + " is refused for its TPM's clock, and has to wait or leave its "
+                                  "quarantine first. `custos host list` shows which");
+  if (is_check_of_tpm(host.check) && !includes_tpms(s, a)) {
+    if (!host.awaits_approval)
+      return make_error(errc::attestation_failed,
+                        "the TPM of " + host.host + " is not trusted for it. " +
+                            (s.uses_nodes()
+                                 ? "Only a coordinator can trust it"
+                                 : "To see it, run " + command + " --dry-run`, and to trust it, " +
+                                       command + " --trust-tpm --yes`"));
+    host.check.clear();
+  }
+  return plan_approval(s, host, preview);
+}
+
+/// Returns the steps for the named hosts, followed by those that --all or --like adds. `settled`
+/// gets the named hosts that are accepted and have announced nothing.
+result<approval_plan> plan_of(session& s, const approve_arguments& a,
+                              std::vector<std::string>& settled) {
+  const bool adds_others = a.all || a.like;
+  CUSTOS_TRY(const auto all,
+             confirmed_hosts(s, adds_others ? std::span<const std::string>() : std::span(a.hosts)));
+  approval_plan out;
   boot_preview preview(s);
   for (const auto& name : a.hosts) {
-    const auto named = std::ranges::find(hosts, name, &host_state::host);
-    if (named == hosts.end())
-      return make_error(
-          errc::not_found,
-          "host " + name + " does not wait for an approval: see `custos host list`. " +
-              (a.like ? "To share its firmware, run `custos image firmware IMAGE --from " +
-                            text::shell_word(name) + "`"
-                      : why_not_waiting(s, name)));
-    CUSTOS_TRY(out.emplace_back(), plan_approval(s, *named, preview));
-    hosts.erase(named);
+    CUSTOS_TRY(const auto host, find_named_host(s, all, name));
+    CUSTOS_TRY(auto step, plan_named_host(s, a, host, preview));
+    const bool is_accepted =
+        host.state == "attested" || (host.state == "away" && host.accepted_boots.has_value());
+    if (!is_accepted || !(step.is_idle() || step.change.empty())) {
+      out.push_back(std::move(step));
+      continue;
+    }
+    settled.push_back(name);
+    if (host.state == "away")
+      s.warn(name + " is not connected. If it has a new mainboard, start it with its recovery key "
+                    "first, and try again after a minute");
   }
+  if (!adds_others || (a.like && (out.empty() || out.front().is_idle())))
+    return out;
   if (a.like && out.front().change.empty() && !out.front().preview)
     return make_error(errc::unsupported,
                       "the nodes do not report how host " + out.front().host +
                           " differs from its image: approve each host by itself");
-  if (a.all || a.like)
-    for (auto& step : plan_approvals(s, hosts, preview))
-      if (a.all || is_alike(out.front(), step))
-        out.push_back(std::move(step));
+  if (a.all)
+    for (const auto& step : rollbacks_among(s, all))
+      report_left_out(s, step.host, rollback_advice(step));
+  auto others = waiting_among(all, true);
+  std::erase_if(others,
+                [&a](const host_state& host) { return std::ranges::contains(a.hosts, host.host); });
+  if (!includes_tpms(s, a))
+    leave_out_tpms(others);
+  for (auto& step : plan_approvals(s, others, preview))
+    if (a.all || is_alike(out.front(), step))
+      out.push_back(std::move(step));
   return out;
 }
 
@@ -254,33 +308,58 @@ std::optional<protocol::firmware_offer> firmware_to_share(session& s, const appr
   return *std::move(offer);
 }
 
-/// Returns the firmware of a host that has not restarted since its own boot was approved, as by an
-/// operator. Only the firmware is then left for --like.
-std::optional<protocol::firmware_offer> firmware_left_to_share(session& s,
-                                                               const approval_step& step) {
-  if (s.uses_nodes() || step.is_next_boot || step.preview ||
-      !attestation::changes_firmware(step.facts))
-    return std::nullopt;
-  auto offer = read_firmware_offer(s, step.host);
-  if (!offer || !offer->change.empty() || offer->adds.empty() ||
-      lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
-    return std::nullopt;
-  return *std::move(offer);
+/// Ends --like for a host whose own boot is approved already, as by an operator. Only its firmware
+/// is then left. That may include what was approved for this host alone, so --yes does not cover
+/// it.
+result<void> offer_firmware_left(session& s, const approve_arguments& a, bool is_firmware_new) {
+  const auto& host = a.hosts.front();
+  const auto offer =
+      s.uses_nodes() ? make_error(errc::unavailable, "") : read_firmware_offer(s, host);
+  if (!offer || !offer->change.empty() || offer->adds.empty())
+    return {};
+  if (!is_firmware_new || a.dry_run || !asks_person(s) ||
+      lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata")) {
+    s.warn("the firmware of " + host +
+           " is approved for that host only. To share it, run `custos "
+           "image firmware " +
+           text::shell_operand(offer->image) + " --from " + text::shell_word(host) +
+           "` as an administrator");
+    return {};
+  }
+  CUSTOS_CHECK(require_consent(s, text::printable("The boot of " + host + " is approved already. " +
+                                                  describe_offer(*offer))));
+  return approve_firmware(s, *offer);
+}
+
+void add_done(const session& s, bj::object approved, bj::array& done) {
+  if (s.options().output != "json")
+    show_approved(s, approved);
+  done.push_back(std::move(approved));
+}
+
+/// Takes the named hosts without a waiting boot out of the plan. The nodes change nothing for them,
+/// so this fails before the first write if one is refused for another reason.
+result<void> settle_idle_hosts(session& s, const approve_arguments& a, approval_plan& plan,
+                               bj::array& done) {
+  const auto is_named_and_idle = [&a](const approval_step& step) {
+    return step.is_idle() && std::ranges::contains(a.hosts, step.host);
+  };
+  for (const auto& step : plan)
+    if (is_named_and_idle(step)) {
+      CUSTOS_TRY(auto confirmed, approve_step(s, step));
+      add_done(s, std::move(confirmed), done);
+    }
+  std::erase_if(plan, is_named_and_idle);
+  return {};
 }
 
 result<void> carry_out_plan(session& s, const approve_arguments& a, approval_plan plan,
-                            const std::optional<protocol::firmware_offer>& firmware,
-                            bool was_shown) {
+                            const std::optional<protocol::firmware_offer>& firmware, bool was_shown,
+                            bj::array done) {
   const bool is_json = s.options().output == "json";
-  bj::array done;
-  if (a.hosts.size() == 1) { // With --like, the others depend on this one.
-    const auto approved = approve_step(s, plan.front());
-    if (!approved)
-      return plan.front().tpm ? approved.failure()
-                              : explain_missing_boot(s, plan.front().host, approved.failure());
-    if (!is_json)
-      show_approved(s, *approved);
-    done.push_back(*approved);
+  if (a.hosts.size() == 1 && !plan.empty()) { // With --like, the others depend on this one.
+    CUSTOS_TRY(auto approved, approve_step(s, plan.front()));
+    add_done(s, std::move(approved), done);
     plan.erase(plan.begin());
   }
   auto outcome = approve_each(s, plan, done);
@@ -300,7 +379,7 @@ result<void> carry_out_plan(session& s, const approve_arguments& a, approval_pla
 /// they are not asked in vain. Fails if they have named such a host.
 result<void> drop_forbidden_tpms(session& s, const approve_arguments& a, approval_plan& plan) {
   const auto has_tpm = [](const approval_step& step) { return step.tpm.has_value(); };
-  if (a.dry_run || !can_prompt(s) || std::ranges::none_of(plan, has_tpm) ||
+  if (a.dry_run || std::ranges::none_of(plan, has_tpm) ||
       !lacks_privilege(s, "TrustedAdmin.ManageTrustedHosts") ||
       !lacks_privilege(s, "TrustedAdmin.ConfigureHostCertificates"))
     return {};
@@ -321,8 +400,7 @@ result<void> drop_forbidden_tpms(session& s, const approve_arguments& a, approva
 
 /// Takes the hosts out of an operator's plan that only an administrator may approve. Fails if the
 /// operator has named such a host. The coordinator enforces the same.
-result<void> drop_forbidden_moves(const session& s, const approve_arguments& a,
-                                  approval_plan& plan) {
+result<void> drop_forbidden_moves(session& s, const approve_arguments& a, approval_plan& plan) {
   const auto is_forbidden = [&a](const approval_step& step) {
     return !a.dry_run && step.question && !step.question->needs_administrator.empty();
   };
@@ -333,8 +411,8 @@ result<void> drop_forbidden_moves(const session& s, const approve_arguments& a,
                         ". Ask an administrator to run `custos host approve " +
                         text::shell_operand(step.host) + "`";
     if (std::ranges::count(a.hosts, step.host) == 0)
-      s.warn(step.host + " is left out, because " + advice);
-    else if (!s.options().yes) // A script gets the coordinator's refusal and exit code.
+      report_left_out(s, step.host, advice);
+    else
       return make_error(errc::forbidden, "your role may not approve this boot of " + step.host +
                                              ", because " + advice);
   }
@@ -344,45 +422,79 @@ result<void> drop_forbidden_moves(const session& s, const approve_arguments& a,
   return {};
 }
 
+/// A dry run exits with 0 even if it leaves hosts out, so that a script can read its ids.
+void show_dry_run(session& s, const approval_plan& plan, const std::vector<std::string>& settled,
+                  const std::string& also) {
+  s.set_exit_code(0);
+  if (s.options().output == "json")
+    return s.show(json_of_plan(plan));
+  for (const auto& host : settled)
+    show_approved(s, unchanged_approval(host));
+  std::cout << describe_plan(plan) << also << describe_ids(plan);
+}
+
+/// Starts the approval of one boot in the background, and prints the id of its task.
+result<void> approve_as_task(session& s, const approve_arguments& a, const approval_plan& plan) {
+  if (a.hosts.size() != 1 || a.like || plan.front().preview ||
+      plan.front().rollback != rollback_kind::none)
+    return s.without_task();
+  CUSTOS_CHECK(confirm_plan(s, a, plan, ""));
+  CUSTOS_TRY(const auto task, send_approval(s, plan.front()));
+  s.show(task);
+  return {};
+}
+
 result<void> approve_planned(session& s, const approve_arguments& a) {
-  CUSTOS_CHECK(s.without_task());
-  CUSTOS_TRY(auto plan, plan_of(s, a));
-  const bool has_rejected = leave_out_rejected(s, plan, a.hosts.size());
+  if (a.hosts.size() != 1 || a.like || a.dry_run)
+    CUSTOS_CHECK(s.without_task());
+  std::vector<std::string> settled;
+  CUSTOS_TRY(auto plan, plan_of(s, a, settled));
+  const auto named = a.hosts.size() - settled.size();
+  const bool has_rejected = leave_out_rejected(s, plan, named);
   CUSTOS_CHECK(drop_forbidden_tpms(s, a, plan));
   CUSTOS_CHECK(drop_forbidden_moves(s, a, plan));
+  const bool is_model_approved = a.like && (plan.empty() || plan.front().is_idle());
+  if (is_model_approved)
+    CUSTOS_CHECK(offer_firmware_left(
+        s, a, !plan.empty() && attestation::changes_firmware(plan.front().facts)));
+  else if (a.like)
+    leave_out_unusual(s, a.names, plan, 1, why_unusual(plan.front()));
+  if (a.all && !a.dry_run)
+    leave_out_unusual(s, a.names, plan, 0);
+  if (a.all)
+    leave_out_unreviewed(s, a.names, plan);
   // Firmware that is approved for the image would let the rejected hosts in as well.
-  const bool shares_firmware = a.like && !has_rejected;
-  if (shares_firmware && !a.dry_run && !s.options().yes)
-    if (const auto left = firmware_left_to_share(s, plan.front())) {
-      CUSTOS_CHECK(
-          require_consent(s, text::printable("The boot of " + a.hosts.front() +
-                                             " is approved already. " + describe_offer(*left))));
-      CUSTOS_CHECK(approve_firmware(s, *left));
-      return {};
-    }
-  const auto firmware = shares_firmware ? firmware_to_share(s, plan.front()) : std::nullopt;
+  const bool shares_firmware = a.like && !is_model_approved;
+  const auto firmware =
+      shares_firmware && !has_rejected ? firmware_to_share(s, plan.front()) : std::nullopt;
   const auto also = firmware ? text::printable(describe_offer(*firmware)) + "\n" : "";
-  if (a.like && !firmware && attestation::changes_firmware(plan.front().facts))
+  if (shares_firmware && !firmware && attestation::changes_firmware(plan.front().facts))
     s.warn("this does not approve the firmware for other hosts. For that, run `custos image "
            "firmware IMAGE --from " +
            text::shell_word(a.hosts.front()) + "` afterwards, as an administrator");
-  if (plan.empty())
+  if (plan.empty() && settled.empty())
     report_none_waiting(s);
-  if (!a.dry_run) {
-    CUSTOS_TRY(const bool was_shown, plan.empty() ? false : confirm_plan(s, a, plan, also));
-    return carry_out_plan(s, a, std::move(plan), firmware, was_shown);
+  if (a.dry_run) {
+    for (const auto& step : std::span(plan).first(a.names.boots.empty() ? 0 : named))
+      CUSTOS_CHECK(check_reviewed(a.names, step));
+    show_dry_run(s, plan, settled, also);
+    return {};
   }
-  if (s.options().output == "json")
-    s.show(json_of_plan(plan));
-  else
-    std::cout << describe_plan(plan) << also;
-  return {};
+  if (s.options().as_task && !plan.empty())
+    return approve_as_task(s, a, plan);
+  bj::array done;
+  for (const auto& host : settled)
+    add_done(s, unchanged_approval(host), done);
+  CUSTOS_CHECK(settle_idle_hosts(s, a, plan, done));
+  CUSTOS_TRY(const bool was_shown, confirm_plan(s, a, plan, also));
+  return carry_out_plan(s, a, std::move(plan), firmware, was_shown, std::move(done));
 }
 
 /// Returns the name of the image that the approval makes, if any: "web" for web-1 on a site without
 /// images.
 std::string image_to_make(session& s, const approve_arguments& a) {
-  if (!a.image.empty() || a.hosts.size() != 1 || a.withdraw || !includes_tpms(s, a))
+  if (!a.image.empty() || a.hosts.size() != 1 || a.withdraw || a.names.rollback ||
+      !includes_tpms(s, a))
     return a.image;
   if (const auto images = present_images(s); !images || !images->empty())
     return "";
@@ -391,84 +503,42 @@ std::string image_to_make(session& s, const approve_arguments& a) {
   return name.empty() ? "hosts" : std::string(name);
 }
 
-/// All that is accepted of the host alone: what it announced while it ran an approved boot rests on
-/// that approval.
-result<void> withdraw_boots(session& s, const std::string& host) {
-  CUSTOS_CHECK(s.without_task());
-  const auto path = below(judged_hosts(s), "/" + segment(host));
-  CUSTOS_TRY(auto record, s.ask("GET", path));
-  auto boots = record.is_object()
-                   ? json::take_objects(record.get_object(),
-                                        protocol::name_of<&protocol::host_entry::accepted_boots>)
-                   : std::vector<bj::object>();
-  if (boots.empty())
-    return make_error(errc::not_found, host + " has no individually approved boot");
-  // Each boot takes a call, so the coordinator might ask only after some have been withdrawn.
-  if (boots.size() > 1)
-    CUSTOS_CHECK(require_consent(s, "This withdraws " + std::to_string(boots.size()) +
-                                        " boots of " + host +
-                                        ". While it runs one of them, it gets no keys."));
-  bj::array withdrawn;
-  for (auto& shown : boots) {
-    const auto boot = protocol::decode<accepted_boot>(shown);
-    CUSTOS_CHECK(s.ask("DELETE", below(path, "/boots/" + segment(boot.id))));
-    if (s.options().output != "json")
-      s.show(bj::value(host + ": " + boot.change + ". Withdrawn."));
-    if (attestation::changes_firmware(protocol::read_change_sentence(boot.change)))
-      warn("If the image lists this firmware, it is still accepted. See `custos image firmware " +
-           text::shell_operand(boot.image) + "`.");
-    withdrawn.push_back(std::move(shown));
-  }
-  if (s.options().output == "json")
-    s.show(withdrawn);
-  return {};
-}
-
-/// Approves the named hosts that have returned to a snapshot, and removes them from `a`. A script
-/// that reads JSON gets one document, so it has to name such a host alone.
-result<void> approve_rollbacks(session& s, approve_arguments& a) {
-  const bool is_json = s.options().output == "json";
-  if (a.like || a.withdraw || !a.image.empty() || s.options().as_task ||
-      (is_json && a.hosts.size() != 1))
-    return {};
-  std::vector<std::string> others;
-  for (const auto& host : a.hosts) {
-    CUSTOS_TRY(const auto approved,
-               approve_if_rolled_back(s, host, {a.yes, a.trust_tpm, a.dry_run}));
-    if (!approved)
-      others.push_back(host);
-    else if (is_json)
-      s.show(*approved);
-  }
-  a.hosts = std::move(others);
+/// Fails if an option cannot have an effect with these hosts.
+result<void> check_approve_options(const approve_arguments& a) {
+  const auto fails = [](const char* option, const char* expected) {
+    return field_error(errc::invalid_argument, option, expected);
+  };
+  for (const auto& [option, is_given] :
+       {std::pair{"--like", a.like}, std::pair{"--withdraw", a.withdraw},
+        std::pair{"--as-image", !a.image.empty()}})
+    if (is_given && a.hosts.size() != 1)
+      return fails(option, "expected with the id of one host");
+  for (const auto& [option, is_given] :
+       {std::pair{"--boot", !a.names.boots.empty()}, std::pair{"--trust-tpm", a.names.trust_tpm}})
+    if (is_given && a.hosts.empty() && !a.all)
+      return fails(option, "expected with the ids of hosts, or with --all");
+  if (!a.all && a.names.boots.size() > a.hosts.size())
+    return fails("--boot", "expected at most one id for each host that you name");
+  for (const auto& id : a.names.boots)
+    if (id.empty() || id.find_first_not_of("0123456789abcdef") != std::string::npos)
+      return fails("--boot", "expected an id that --dry-run prints, in hex digits");
   return {};
 }
 
 result<void> approve_hosts(session& s, const approve_arguments& given) {
   auto a = given;
-  if (a.hosts.size() != 1 && (a.like || a.withdraw || !a.image.empty()))
-    return field_error(errc::invalid_argument,
-                       a.like       ? "--like"
-                       : a.withdraw ? "--withdraw"
-                                    : "--as-image",
-                       "expected with the id of one host");
+  std::set<std::string> seen;
+  std::erase_if(a.hosts, [&seen](const std::string& host) { return !seen.insert(host).second; });
+  CUSTOS_CHECK(check_approve_options(a));
   if (a.image.empty())
     CUSTOS_CHECK(s.fall_back_to_nodes());
-  CUSTOS_CHECK(approve_rollbacks(s, a));
-  if (a.hosts.empty() && !given.hosts.empty())
-    return {};
   if (const auto image = image_to_make(s, a); !image.empty())
-    return approve_as_image(s, {a.hosts.front(), image, a.version, a.yes, a.like, a.dry_run});
+    return approve_as_image(s, {a.hosts.front(), image, a.version, a.names, a.like, a.dry_run});
   if (a.hosts.empty() && !a.all)
     return list_waiting(s);
   if (a.withdraw)
     return withdraw_boots(s, a.hosts.front());
-  if (!s.options().as_task || a.hosts.size() != 1 || a.like || a.dry_run)
-    return approve_planned(s, a);
-  CUSTOS_TRY(const auto task,
-             s.ask("POST", below(judged_hosts(s), "/" + segment(a.hosts.front()) + "/approve")));
-  s.show(task);
-  return {};
+  return approve_planned(s, a);
 }
 
 } // namespace
@@ -479,7 +549,10 @@ void add_host_approve_command(command_set& commands, CLI::App* group) {
                                        "without a host: list those that are waiting",
                                        approve_hosts);
   auto* const host = c->add_option("host", a.hosts, "Ids of the hosts");
-  c->add_flag("--all", a.all, "All hosts that are waiting, whatever they booted")->excludes(host);
+  c->add_flag(
+       "--all", a.all,
+       "All waiting hosts with an ordinary boot; exits with 75 if it leaves out an unusual one")
+      ->excludes(host);
   auto* const like = c->add_flag("--like", a.like,
                                  "Also all other waiting hosts with the same change. New firmware "
                                  "is approved for the whole image");
@@ -488,20 +561,31 @@ void add_host_approve_command(command_set& commands, CLI::App* group) {
                     "Show the host's TPM and boot, trust the TPM if no CA does, and "
                     "import the boot as an image with this name");
   image->needs(host);
-  c->add_option("--image-version", a.version, "Version of that image")
-      ->capture_default_str()
+  c->add_option("--image-version", a.version,
+                "Version of that image, which is made if it does not exist; default: any that "
+                "accepts the boot, or else 1")
       ->needs(image);
-  c->add_flag("--yes", a.yes, "Do not ask for confirmation");
-  c->add_flag("--trust-tpm", a.trust_tpm,
-              "With --yes: also trust unknown TPMs, and bind a named host to its new one");
+  add_yes_flag(c);
+  auto* const boot =
+      c->add_option("--boot", a.names.boots,
+                    "Approve only the boots with these ids from --dry-run. A script needs this, "
+                    "and the host's id, for an unusual boot or a move to another image")
+          ->delimiter(',')
+          ->allow_extra_args(false);
+  auto* const rollback =
+      c->add_flag("--rollback", a.names.rollback, "Accept that the host has returned to a snapshot")
+          ->needs(host)
+          ->excludes(like, image, boot);
+  auto* const trust_tpm =
+      c->add_flag("--trust-tpm", a.names.trust_tpm,
+                  "With --yes: also trust unknown TPMs, and bind a named host to its new one");
+  auto* const unchecked = add_unchecked_kernel_flag(c, a.names.unchecked_kernel)->needs(host);
   auto* const dry_run =
       c->add_flag("--dry-run", a.dry_run, "Show what would be trusted, and change nothing");
   c->add_flag("--withdraw", a.withdraw,
               "Withdraw all of the host's individually accepted boots, and invalidate its token "
               "immediately")
-      ->excludes(like)
-      ->excludes(image)
-      ->excludes(dry_run);
+      ->excludes(like, image, dry_run, boot, rollback, trust_tpm, unchecked);
   add_host_reject_command(commands, group);
 }
 

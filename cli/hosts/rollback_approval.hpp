@@ -1,19 +1,18 @@
 #pragma once
 // The part of `custos host approve` for virtual machines that have returned to a snapshot.
 
-#include "cli/session.hpp"
+#include "cli/hosts/approval_plan.hpp"
 
 namespace custos::cli {
 
-struct rollback_consent {
-  bool yes = false;
-  bool for_clone = false; ///< With `yes`, a script also approves a host that runs twice.
-  bool dry_run = false;
-};
+/// Returns whether the host's newest refusal is for an older state of its TPM. If the verdict
+/// cannot be read, it returns `none`, and the next call reports that failure.
+rollback_kind rollback_of(session& s, const std::string& host);
 
-/// Approves the host's return to a snapshot, if that is why it is refused, and returns the answer.
-/// Returns nullopt if it is not refused for that. Fails without consent.
-result<std::optional<boost::json::object>>
-approve_if_rolled_back(session& s, const std::string& host, const rollback_consent& consent);
+/// Returns what a person must know before the step's rollback is approved, in whole sentences.
+std::string describe_rollback(const approval_step& step);
+
+/// Approves the step's rollback, and returns a protocol::approval.
+result<boost::json::object> approve_rollback(session& s, const approval_step& step);
 
 } // namespace custos::cli

@@ -7,6 +7,7 @@
 #include "cli/earlier/reduced_images.hpp"
 #include "cli/images/image_commands.hpp"
 #include "messages/configuration/editable.hpp"
+#include "messages/protocol/attestation/stub_pcrs.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/preview_request.hpp"
 
@@ -85,8 +86,10 @@ result<golden_host> fetch_host_boot(session& s, const std::string& host) {
 }
 
 result<void> check_before_import(session& s, const std::string& host, const base_image& image,
-                                 const std::string& object) {
-  CUSTOS_TRY(const auto simulation, simulate_with_image(s, image, object, {}));
+                                 const std::string& object, std::vector<image_version> others) {
+  // The host may pass with another version, so the image has to stand alone.
+  std::erase_if(others, [&object](const image_version& one) { return one.object == object; });
+  CUSTOS_TRY(const auto simulation, simulate_with_image(s, image, object, others));
   if (const auto cause = simulated_refusal(simulation, host))
     return make_error(errc::attestation_failed,
                       "no image was imported, because the nodes would still refuse " + host + ": " +
@@ -106,6 +109,23 @@ result<void> check_before_export(session& s, const std::vector<std::string>& hos
       return make_error(errc::attestation_failed,
                         "no image was written, because the nodes cannot confirm the boot log of " +
                             host + ": " + *cause + ". Run `custos host attest`, and try again");
+  return {};
+}
+
+result<void> fit_to_quoted_pcrs(const session& s, base_image& image,
+                                const std::function<result<void>(const base_image&)>& check) {
+  auto checked = check(image);
+  if (checked || checked.failure().code != errc::attestation_failed)
+    return checked;
+  auto reduced = image;
+  const auto is_extensions = [](const pcr_policy& one) {
+    return one.pcr == attestation::extensions_pcr;
+  };
+  if (std::erase_if(reduced.pcrs, is_extensions) == 0 || !check(reduced))
+    return checked;
+  s.warn("the image does not check system extensions, because the host does not quote PCR 13 or "
+         "its log does not explain it. See `pcrs` in the host's /etc/custos/host.toml");
+  image = std::move(reduced);
   return {};
 }
 

@@ -9,9 +9,11 @@
 #include "cli/inputs.hpp"
 #include "cli/readable.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/protocol/image_coverage.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <utility>
 
 namespace custos::cli {
 
@@ -44,6 +46,22 @@ result<bj::object> document_of(const base_image& image) {
   for (auto& member : document.as_object())
     out[member.key()] = std::move(member.value());
   return out;
+}
+
+result<void> check_kernel_coverage(const base_image& image, bool is_named) {
+  const auto covered = protocol::coverage_of_image(image);
+  if (is_named || image.audit_only || !covered.has("no"))
+    return {};
+  return field_error(errc::invalid_argument, "--unchecked-kernel",
+                     "the image " + protocol::gap_in_words(covered) +
+                         ", so a host would get keys with any. Nothing has changed. If these hosts "
+                         "cannot measure more, as with a BIOS, add --unchecked-kernel");
+}
+
+CLI::Option* add_unchecked_kernel_flag(CLI::App* command, bool& is_named) {
+  return command->add_flag("--unchecked-kernel", is_named,
+                           "Accept that the kernel, its arguments or the initrd are not checked, "
+                           "so that a host gets keys with any");
 }
 
 namespace {
@@ -99,13 +117,22 @@ result<bj::value> show_image(session& s, const show_arguments& a) {
 
 struct audit_arguments {
   std::string name, state;
+  bool unchecked_kernel = false;
 };
 
 result<bj::value> set_audit(session& s, const audit_arguments& a) {
   CUSTOS_TRY(const auto present, present_images(s));
   const auto meant = coordinator::versions_called(present, a.name);
   CUSTOS_TRY(const auto object, single_object(meant, a.name, "audit", " " + a.state));
-  return s.ask("PATCH", below(base_images_path(s), "/" + segment(object)),
+  if (a.state == "on" && a.unchecked_kernel)
+    return field_error(errc::invalid_argument, "--unchecked-kernel", "expected only with `off`");
+  if (auto image = a.state == "off" ? fetch_image(s, object) : base_image();
+      image && std::exchange(image->audit_only, false))
+    CUSTOS_CHECK(check_kernel_coverage(*image, a.unchecked_kernel));
+  auto path = "/" + segment(object);
+  if (a.unchecked_kernel)
+    path.append("?").append(unchecked_kernel_parameter);
+  return s.ask("PATCH", below(base_images_path(s), path),
                bj::object{{"audit_only", a.state == "on"}});
 }
 
@@ -132,6 +159,7 @@ void add_image_commands(command_set& commands) {
   audit->add_option("name", a.name, "Its name, or NAME-VERSION if it has several versions")
       ->required();
   add_choice(audit, "state", a.state, {"on", "off"}, "on: report only; off: enforce")->required();
+  add_unchecked_kernel_flag(audit, a.unchecked_kernel);
   add_image_delete(commands, group);
 }
 

@@ -39,9 +39,16 @@ result<std::string> single_object(const std::vector<image_version>& meant, const
 /// that the coordinator reports the error.
 std::vector<std::string> objects_called(const std::vector<image_version>& present,
                                         const std::string& name);
-/// Applies one PATCH to each object and returns the last answer. Stops at the first failure.
+/// Applies one PATCH to all the objects, which the coordinator judges and writes together.
 result<boost::json::value> change_images(session& s, const std::vector<std::string>& objects,
                                          const boost::json::object& change);
+
+/// Fails, unless `is_named`, if the image would not check the kernel, its arguments or the initrd.
+result<void> check_kernel_coverage(const base_image& image, bool is_named);
+/// Adds the option that sets `is_named`.
+CLI::Option* add_unchecked_kernel_flag(CLI::App* command, bool& is_named);
+/// The coordinator needs this in the query of such a change.
+inline constexpr std::string_view unchecked_kernel_parameter = "unchecked-kernel=true";
 
 /// Adds `secure-boot` and `retire`.
 void add_image_upkeep(command_set& commands, CLI::App* group);

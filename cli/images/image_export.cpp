@@ -22,6 +22,7 @@
 #include "messages/configuration/config_codec.hpp"
 #include "messages/configuration/editable.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
+#include "messages/protocol/attestation/stub_pcrs.hpp"
 #include "messages/protocol/image_coverage.hpp"
 #include "messages/version.hpp"
 #include "runtime/program/identity.hpp"
@@ -39,7 +40,7 @@ namespace {
 
 constexpr std::size_t ima_log_bytes_max = std::size_t{64} << 20;
 constexpr std::uint32_t resettable_pcrs = 1U << 16 | 1U << 23;
-constexpr const char* default_image_pcrs = "0-9,12,14";
+constexpr const char* default_image_pcrs = "0-9,12-14";
 
 result<attestation::build_options> options_of(const image_options& a) {
   attestation::build_options out;
@@ -165,8 +166,9 @@ result<void> export_from_hosts(session& s, const export_arguments& a) {
   for (const auto& host : a.hosts) {
     CUSTOS_TRY(hosts.emplace_back(), fetch_golden_host(s, host));
   }
-  CUSTOS_TRY(const auto image, make_image(s, a.image, hosts));
-  CUSTOS_CHECK(check_before_export(s, a.hosts, image));
+  CUSTOS_TRY(auto image, make_image(s, a.image, hosts));
+  const auto check = [&](const base_image& one) { return check_before_export(s, a.hosts, one); };
+  CUSTOS_CHECK(a.image.pcrs.empty() ? fit_to_quoted_pcrs(s, image, check) : check(image));
   return write_image(s, a.image, image);
 }
 
@@ -249,14 +251,12 @@ result<base_image> make_image(session& s, const image_options& a,
   if (a.pcrs.empty() && s.has_used_coordinator())
     inherit_pcrs(s, a.name, options.pcrs);
   options.with_parts = !a.no_rule && std::ranges::none_of(hosts, &golden_host::has_older_nodes);
-  // A host that does not quote PCR 12 could never match.
-  const auto lacks_pcr_12 = [](const golden_host& host) {
-    return !host.values.empty() &&
-           std::ranges::count(host.values, attestation::outside_arguments_pcr, &pcr_value::pcr) ==
-               0;
-  };
-  if (a.pcrs.empty() && std::ranges::any_of(hosts, lacks_pcr_12))
-    options.pcrs &= ~(1U << attestation::outside_arguments_pcr);
+  // A host that does not quote PCR 12 or 13 could never match.
+  for (const auto pcr : attestation::pcrs_in(a.pcrs.empty() ? attestation::stub_pcrs : 0))
+    if (std::ranges::any_of(hosts, [pcr](const golden_host& host) {
+          return !host.values.empty() && !std::ranges::contains(host.values, pcr, &pcr_value::pcr);
+        }))
+      options.pcrs &= ~(1U << pcr);
   const auto boots = boots_with_needed_values(s, hosts, options);
   CUSTOS_TRY(auto built, attestation::build_image(boots, options));
   for (const auto& v : built.varying)

@@ -8,6 +8,7 @@
 #include "cli/hosts/host_answers.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_listing.hpp"
+#include "cli/impact/announcement.hpp"
 #include "messages/earlier/cause_in_words.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
 
@@ -23,14 +24,16 @@ struct firmware_arguments {
 /// Sends the change to each of these versions that has digests of that length.
 result<void> change_versions(session& s, const std::vector<std::string>& objects,
                              std::size_t digest_bytes, const bj::object& change) {
+  std::vector<std::string> fitting;
   for (const auto& object : objects) {
     CUSTOS_TRY(const auto version, fetch_image(s, object));
     CUSTOS_TRY(const auto bank, attestation::bank_of(version));
     if (crypto::digest_size(bank) == digest_bytes)
-      CUSTOS_CHECK(change_images(s, {object}, change));
+      fitting.push_back(object);
     else
       s.warn(object + " has the bank " + version.bank + ", so it stays as it is");
   }
+  CUSTOS_CHECK(change_images(s, fitting, change));
   return {};
 }
 
@@ -133,7 +136,9 @@ result<void> approve_from_host(session& s, const firmware_arguments& a) {
     return field_error(errc::invalid_argument, "--from",
                        a.host + " belongs to the image " + offer.image + ", not to " + a.image +
                            ". Name that image, or another host");
-  CUSTOS_CHECK(require_consent(s, text::printable(describe_offer(offer))));
+  // Otherwise the coordinator asks if other versions of the image change.
+  if (!offer.adds.empty() || !offer.new_parts.empty())
+    CUSTOS_CHECK(require_consent(s, text::printable(describe_offer(offer))));
   CUSTOS_CHECK(approve_firmware(s, offer));
   s.say("Refused hosts try again by themselves. To skip the wait, run `custos host attest --all`.");
   return {};
@@ -241,6 +246,7 @@ void add_image_firmware(command_set& commands, CLI::App* group) {
       ->excludes(from)
       ->excludes(withdraw)
       ->excludes(approve);
+  add_yes_flag(c);
 }
 
 } // namespace custos::cli

@@ -13,6 +13,7 @@
 #include "messages/configuration/config_codec.hpp"
 #include "messages/configuration/editable.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
+#include "messages/protocol/attestation/stub_pcrs.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/preview_request.hpp"
 
@@ -131,7 +132,7 @@ struct offline_boot {
   std::vector<pcr_value> values;
   std::vector<attestation::quoted_bank> banks;
   std::optional<attestation::measured_boot> measured;
-  bool has_pcr_12_from_log = false;
+  std::uint32_t pcrs_from_log = 0;
 };
 
 /// Without values, those that the log leads to.
@@ -159,12 +160,11 @@ result<offline_boot> read_boot(const explain_arguments& a, crypto::hash_alg bank
     quoted.mask = (1U << eventlog::pcrs_max) - 1;
     for (std::uint32_t pcr = 0; pcr < eventlog::pcrs_max; ++pcr)
       quoted.values.at(pcr) = led_to->value(pcr);
-  } else if (constexpr auto pcr = attestation::outside_arguments_pcr;
-             led_to != nullptr && (quoted.mask & 1U << pcr) == 0) {
-    // Scripts for earlier releases do not list this PCR.
-    quoted.mask |= 1U << pcr;
-    quoted.values.at(pcr) = led_to->value(pcr);
-    out.has_pcr_12_from_log = true;
+  } else if (led_to != nullptr) { // Scripts for earlier releases do not list these PCRs.
+    out.pcrs_from_log = attestation::stub_pcrs & ~quoted.mask;
+    quoted.mask |= out.pcrs_from_log;
+    for (const auto pcr : attestation::pcrs_in(out.pcrs_from_log))
+      quoted.values.at(pcr) = led_to->value(pcr);
   }
   out.banks.push_back(quoted);
   return out;
@@ -180,8 +180,8 @@ result<void> explain_offline(session& s, const explain_arguments& a) {
   s.show(s.options().output == "json" ? json : explained_for_people(json));
   if (a.pcrs.empty())
     warn("no --pcrs: the values are those that the log itself leads to");
-  if (boot.has_pcr_12_from_log)
-    warn("--pcrs has no PCR 12, so its value comes from the log");
+  for (const auto pcr : attestation::pcrs_in(boot.pcrs_from_log))
+    warn("--pcrs has no PCR " + std::to_string(pcr) + ", so its value comes from the log");
   if (x.why)
     return *x.why;
   return {};

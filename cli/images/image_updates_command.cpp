@@ -11,6 +11,7 @@
 #include "cli/hosts/pending_boots.hpp"
 #include "cli/images/host_boots.hpp"
 #include "cli/images/image_commands.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/inputs.hpp"
 #include "messages/protocol/document.hpp"
 
@@ -69,8 +70,8 @@ result<update_rule> signers_of_boot(session& s, const std::vector<std::string>& 
   return out;
 }
 
-result<bj::array> confirmed_signers(session& s, const std::string& image,
-                                    const std::vector<std::string>& objects) {
+result<bj::array> shown_signers(session& s, const std::string& image,
+                                const std::vector<std::string>& objects) {
   const auto rule = signers_of_boot(s, objects);
   if (!rule)
     return field_error(errc::invalid_argument, "--signer",
@@ -82,8 +83,6 @@ result<bj::array> confirmed_signers(session& s, const std::string& image,
     s.say("The boot of " + image + " is signed under " + signer.subject() + ".");
     out.emplace_back(signer.pem());
   }
-  CUSTOS_CHECK(require_consent(s, "Its hosts may then boot every kernel and boot loader with such "
-                                  "a signature, with any initrd."));
   return out;
 }
 
@@ -110,7 +109,9 @@ result<bj::value> set_updates(session& s, const updates_arguments& a) {
   if (a.state == "on" && a.signers.empty() &&
       !lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
     if (const auto newest = fetch_image(s, objects.front()); newest && !newest->updates) {
-      CUSTOS_TRY(rule.signers, confirmed_signers(s, a.name, objects));
+      CUSTOS_TRY(rule.signers, shown_signers(s, a.name, objects));
+      CUSTOS_CHECK(require_consent(s, "Its hosts may then boot every kernel and boot loader with "
+                                      "such a signature, with any initrd."));
     }
   const auto updates = a.state == "on" ? bj::value(protocol::encode(rule)) : bj::value();
   auto answer = change_images(s, objects, {{"updates", updates}});
@@ -140,6 +141,7 @@ void add_image_updates(command_set& commands, CLI::App* group) {
        "Arguments that the kernel may get, with * for any characters; repeatable. Default: "
        "those that the image has; none: only those that a host runs with")
       ->allow_extra_args(false);
+  add_yes_flag(c);
 }
 
 } // namespace custos::cli

@@ -2,6 +2,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/images/image_commands.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/inputs.hpp"
 #include "cli/warn.hpp"
 
@@ -88,6 +89,7 @@ void add_image_upkeep(command_set& commands, CLI::App* group) {
       ->allow_extra_args(false);
   updates->add_flag("--revocations", u.revocations, "Allow any addition to dbx");
   updates->add_flag("--off", u.off, "Withdraw all of these approvals");
+  add_yes_flag(updates);
 
   const auto [retire, r] = commands.command(
       group, "retire", "Delete old versions of an image automatically when no host uses them",

@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <utility>
 
 namespace custos::cli {
 
@@ -41,6 +42,7 @@ struct import_arguments {
   std::vector<std::string> trusted_keys;
   std::uint32_t keep = 0; ///< 0: all
   bool no_inherit = false;
+  bool unchecked_kernel = false;
 };
 
 /// "web 12.9 is accepted beside web 12.8."
@@ -90,10 +92,24 @@ result<void> retire_versions(session& s, const std::string& name, const std::str
   return {};
 }
 
-result<bj::value> send_image(session& s, const base_image& image, bool no_inherit) {
+/// Works like check_kernel_coverage(), but passes a version that the site has already.
+result<void> check_coverage_of_new(session& s, const base_image& image, bool is_named) {
+  auto checked = check_kernel_coverage(image, is_named);
+  if (checked)
+    return {};
+  CUSTOS_TRY(const auto present, present_images(s));
+  const auto versions = coordinator::versions_called(present, image_name(image));
+  return std::ranges::contains(versions, image.version, &image_version::version) ? result<void>()
+                                                                                 : checked;
+}
+
+result<bj::value> send_image(session& s, const base_image& image, const import_arguments& a) {
+  CUSTOS_CHECK(check_coverage_of_new(s, image, a.unchecked_kernel));
   CUSTOS_TRY(const auto document, document_of(image));
-  const auto path =
-      below(base_images_path(s), no_inherit ? "?action=import&inherit=false" : "?action=import");
+  std::string query = a.no_inherit ? "?action=import&inherit=false" : "?action=import";
+  if (a.unchecked_kernel)
+    query.append("&").append(unchecked_kernel_parameter);
+  const auto path = below(base_images_path(s), query);
   auto answer = s.ask("POST", path, document);
   if (answer)
     return answer;
@@ -110,7 +126,7 @@ result<void> import_image(session& s, const import_arguments& a) {
     file.image.name = a.name;
     file.image.version_of.clear();
   }
-  CUSTOS_TRY(const auto answer, send_image(s, file.image, a.no_inherit));
+  CUSTOS_TRY(const auto answer, send_image(s, file.image, a));
   const auto* const told = answer.if_object();
   if (told == nullptr) { // a task, or a coordinator of an earlier release
     s.show(answer);
@@ -127,7 +143,6 @@ result<void> import_image(session& s, const import_arguments& a) {
 
 struct delete_arguments {
   std::string name, version;
-  bool yes = false;
 };
 
 result<std::vector<image_version>> versions_meant(session& s, const std::string& name,
@@ -145,7 +160,17 @@ result<std::vector<image_version>> versions_meant(session& s, const std::string&
 }
 
 result<bj::value> delete_image(session& s, const delete_arguments& a) {
-  CUSTOS_TRY(const auto meant, versions_meant(s, a.name, a.version));
+  CUSTOS_TRY(const auto present, present_images(s));
+  const auto all = coordinator::versions_called(present, a.name);
+  auto meant = all;
+  if (!a.version.empty())
+    std::erase_if(meant, [&a](const image_version& one) { return one.version != a.version; });
+  if (meant.empty()) {
+    s.say("There is no image " + a.name + (a.version.empty() ? "" : " ") + a.version +
+          ", so nothing has changed." +
+          (all.empty() ? "" : " Its versions are " + versions_in_words(all) + "."));
+    return bj::value();
+  }
   CUSTOS_TRY(const auto object, single_object(meant, a.name, "delete"));
   return change_with_consent(s, "DELETE", below(base_images_path(s), "/" + segment(object)));
 }
@@ -180,9 +205,15 @@ std::vector<std::string> objects_called(const std::vector<image_version>& presen
 
 result<bj::value> change_images(session& s, const std::vector<std::string>& objects,
                                 const bj::object& change) {
+  // A coordinator of 0.3.0 ignores `with`, and then needs the further calls. They change nothing at
+  // a later one.
+  std::string others;
+  for (std::size_t i = 1; i < objects.size(); ++i)
+    others.append(others.empty() ? "?with=" : ",").append(segment(objects[i]));
   bj::value answer;
   for (const auto& object : objects) {
-    CUSTOS_TRY(answer, s.ask("PATCH", below(base_images_path(s), "/" + segment(object)), change));
+    const auto path = "/" + segment(object) + std::exchange(others, "");
+    CUSTOS_TRY(answer, s.ask("PATCH", below(base_images_path(s), path), change));
   }
   return answer;
 }
@@ -213,6 +244,7 @@ void add_image_import(command_set& commands, CLI::App* group) {
   add_file(c, "--trusted-key", a.trusted_keys,
            "PEM file: public key or certificate. The file must be signed by one of the given keys")
       ->allow_extra_args(false);
+  add_unchecked_kernel_flag(c, a.unchecked_kernel);
 }
 
 void add_image_delete(command_set& commands, CLI::App* group) {
@@ -220,9 +252,8 @@ void add_image_delete(command_set& commands, CLI::App* group) {
       commands.command(group, "delete", "Withdraw the approval of a base image", delete_image);
   c->add_option("name", a.name, "Its name")->required();
   c->add_option("version", a.version, "Its version; needed if there are several");
-  c->add_flag(
-      "--yes,--force", a.yes,
-      "Delete it without confirmation, even if hosts run it; they lose their keys immediately");
+  c->add_flag("--yes,--force")
+      ->description("Delete it even if hosts run it; they lose their keys immediately");
 }
 
 } // namespace custos::cli

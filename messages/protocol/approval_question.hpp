@@ -67,6 +67,7 @@ struct approval_question {
   bool is_last_boot_lost = false; ///< The nodes may have lost the record of a later accepted boot.
   std::vector<std::string> unchecked_withdrawals = {}; ///< As in node_question.
   std::optional<image_coverage> covers = {};           ///< Likewise.
+  std::string unusual = {}; ///< Why an approval must name this boot. It is empty if it need not.
 
   /// Returns whether the host may have had another image since its last known accepted boot.
   [[nodiscard]] bool is_last_image_uncertain() const {
@@ -82,7 +83,7 @@ BOOST_DESCRIBE_STRUCT(approval_question, (),
                       (host, image, image_name, boot, next_boot, change, change_facts, last_image,
                        last_accepted, unsure_nodes, gains, rejected, other_rejected, problem,
                        needs_administrator, is_last_withdrawn, later_image, is_last_boot_lost,
-                       unchecked_withdrawals, covers))
+                       unchecked_withdrawals, covers, unusual))
 inline bool keeps_empty(const approval_question&, const void*) {
   return false;
 }

@@ -8,6 +8,7 @@
 #include "actors/attestation/rule/rule_build.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
+#include "messages/protocol/attestation/stub_pcrs.hpp"
 
 #include <algorithm>
 #include <array>
@@ -122,7 +123,7 @@ private:
     policy.pcr = pcr;
     if (has(options_.ignored, pcr))
       policy.form = pcr_form::ignored;
-    else if (pcr == outside_arguments_pcr && !has(options_.exact, pcr) && !logged && is_unused(pcr))
+    else if (has(stub_pcrs, pcr) && !has(options_.exact, pcr) && !logged && is_unused(pcr))
       policy.form = pcr_form::ordered; // It must stay empty.
     else if (has(options_.exact, pcr) || (!logged && known))
       CUSTOS_CHECK(take_values(policy));

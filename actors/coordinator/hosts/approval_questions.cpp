@@ -6,7 +6,9 @@
 #include "actors/coordinator/hosts/judged_hosts.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/protocol/attestation/change_facts.hpp"
 #include "messages/protocol/attestation/refused_verdict.hpp"
+#include "messages/protocol/attestation/unusual_boot.hpp"
 
 #include <algorithm>
 
@@ -218,6 +220,9 @@ async<examined_approval> examine_approval(const cluster_nodes& nodes, std::strin
       question.later_image = before->later_image.value_or("");
     }
   }
+  if (question.problem.empty())
+    question.unusual = attestation::why_unusual(
+        question, attestation::given_or_derived(question.change_facts, question.change));
   co_return out;
 }
 

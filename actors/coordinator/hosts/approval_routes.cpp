@@ -40,7 +40,7 @@ result<bj::object> decision_body_of(std::string_view body) {
 /// Returns the parameters that describe a boot which the nodes have not judged.
 std::string preview_query_of(const call& c) {
   std::string out;
-  for (const auto* const name : {"image", "image-name", "image-version", "tpm"})
+  for (const auto* const name : {"image", "image-name", "image-version", "tpm", "secure-boot"})
     if (const auto given = c.request.query.find(name); given != c.request.query.end())
       out.append(out.empty() ? "?" : "&")
           .append(name)
@@ -149,16 +149,47 @@ void record_approval(call& c, const bj::object& approved) {
        {"change", nullptr, json::value_of(approved, name_of<&approval::change>)}});
 }
 
+bool is_stated(const call& c, const char* parameter) {
+  const auto found = c.request.query.find(parameter);
+  return found != c.request.query.end() && found->second == "true";
+}
+
+/// Fails unless the request names all that is worse than an ordinary approval. The parameters are
+/// in the query, because earlier clients send `boot` for every approval.
+result<void> check_boot_is_named(const call& c, const approval_question& question,
+                                 const bj::object& body) {
+  if (!question.unusual.empty() &&
+      !(is_stated(c, "unusual") && (body.contains("boot") || body.contains("change"))))
+    return field_error(errc::invalid_argument, "unusual",
+                       "the boot of " + question.host + " is unusual: " + question.unusual +
+                           ". Review it with `custos host approve " +
+                           text::shell_operand(question.host) +
+                           " --dry-run`, and name its id with --boot. In the API, send its `boot` "
+                           "with ?unusual=true");
+  if (question.covers && question.covers->has("no") && !is_stated(c, "unchecked-kernel"))
+    return field_error(errc::invalid_argument, "unchecked-kernel",
+                       "the approval for " + question.host + " " +
+                           protocol::gap_in_words(*question.covers) +
+                           ", so the host would get keys with any. To accept that, add "
+                           "--unchecked-kernel, or ?unchecked-kernel=true in the API");
+  return {};
+}
+
+/// Without a coordinator there is no task, and the command line has asked for consent itself.
+result<void> check_consent_to_approval(const call& c, const std::string& circumstance) {
+  if (!c.nodes.task())
+    return {};
+  return check_consent(c.nodes.task(),
+                       {"This gives " + c.at("host") + " its keys " + circumstance});
+}
+
 async<bj::object> approve_at_node(const call& c, const bj::object& body) {
   CUSTOS_CO_TRY(const auto found, co_await examine_approval(c.nodes, c.at("host")));
   CUSTOS_CO_TRY(const auto node, found.node);
   CUSTOS_CO_TRY(const auto bodies, co_await approval_bodies(c, found, body));
-  // Without a coordinator there is no task, and an emergency command is never held up.
-  if (const auto& covers = found.question.covers; covers && covers->has("no") && c.nodes.task()) {
-    auto warning = "The approval for " + found.question.host;
-    warning.append(" ").append(protocol::gap_in_words(*covers));
-    warning.append(", so the host gets keys with any.");
-    CUSTOS_CO_CHECK(co_await require_consent(c.nodes, std::move(warning)));
+  if (found.question.problem.empty()) { // Otherwise the node changes nothing, and reports why.
+    CUSTOS_CO_CHECK(check_boot_is_named(c, found.question, body));
+    CUSTOS_CO_CHECK(check_consent_to_approval(c, "with this boot"));
   }
   auto decided = co_await decide_at_node(c, node, "/approve", bodies);
   // A node that is cut off has changed nothing. The bodies name the boot, so another one approves
@@ -178,11 +209,17 @@ async<bj::object> approve_at_node(const call& c, const bj::object& body) {
 async<reply> approve_waiting_boot(const rooms& in, call& c, const bj::object& body) {
   auto approved = co_await approve_at_node(c, body);
   // Before a restart it was approved, and may have attested since.
-  if (!approved && !(c.runs_again() && approved.failure().code == errc::not_found))
+  const bool was_cut_short =
+      !approved && c.runs_again() && approved.failure().code == errc::not_found;
+  if (!approved && !was_cut_short && approved.failure().reason != cause::boot_already_accepted)
     co_return approved.failure();
+  const bool is_unchanged = !approved && !was_cut_short;
   auto answer = approved ? *std::move(approved) : bj::object();
   answer[name_of<&approval::host>] = c.at("host");
-  record_approval(c, answer);
+  if (is_unchanged)
+    answer["unchanged"] = true;
+  else
+    record_approval(c, answer);
   co_await attest_now(in, c, answer);
   co_return answer;
 }
@@ -217,6 +254,7 @@ async<reply> reject_waiting_boot(call& c, bj::object body) {
 async<reply> approve_rollback(const rooms& in, call& c, const bj::object& body) {
   const std::vector<std::string> bodies(1, bj::serialize(body));
   CUSTOS_CO_TRY(const auto node, co_await node_with_last_verdict(c.nodes, c.at("host")));
+  CUSTOS_CO_CHECK(check_consent_to_approval(c, "after its return to a snapshot"));
   auto approved = co_await decide_at_node(c, node, "/approve-rollback", bodies);
   // Before a restart it was approved, and may have attested since.
   if (!approved && !(c.runs_again() && approved.failure().code == errc::not_found))
@@ -274,7 +312,7 @@ void add_approval_operations(operations& to, const rooms& in, const std::string&
       {"POST", host + "/approve", "custos:Hosts.approve", decides,
        "Accepts the boot that a host was refused for, of this host alone, and lets it attest; "
        "with `change`, `image` or `boot`, only if it still has those; "
-       "with `overrule`, even if it was rejected",
+       "an unusual boot needs `boot` and ?unusual=true, and a rejected one also `overrule`",
        200, false},
       decision_body_of,
       [&in](call& c, const bj::object& body) { return approve_waiting_boot(in, c, body); });

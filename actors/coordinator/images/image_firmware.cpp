@@ -116,6 +116,8 @@ void approve_firmware(edited_image& image, const bj::object& entry) {
 void withdraw_firmware(edited_image& image, bj::object entry) {
   entry.erase("settings");
   erase_firmware(image, &base_image::firmware, entry);
+  if (std::ranges::contains(entries_of(image, &base_image::withdrawn_firmware), bj::value(entry)))
+    return;
   erase_firmware(image, &base_image::withdrawn_firmware, entry);
   append_entry(image, &base_image::withdrawn_firmware, entry);
 }
@@ -158,6 +160,8 @@ void withdraw_part(edited_image& image, bj::object part) {
   part.erase("inherited");
   end_advance_approval(image, id);
   erase_part(image, &base_image::parts, id);
+  if (std::ranges::contains(entries_of(image, &base_image::withdrawn_parts), bj::value(part)))
+    return;
   erase_part(image, &base_image::withdrawn_parts, id);
   append_entry(image, &base_image::withdrawn_parts, part);
 }

@@ -7,15 +7,19 @@
 #include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/images/image_firmware.hpp"
 #include "actors/coordinator/images/image_versions.hpp"
+#include "actors/coordinator/images/unchecked_images.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/config_commands.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/config_batch.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <ranges>
 
 namespace custos::coordinator {
 
@@ -113,8 +117,12 @@ async<reply> import_version(const call& c, const image_document& added, bool is_
                  {"version", filed.which.version},
                  {"outcome", filed.is_there ? "unchanged" : "created"},
                  {"other_versions", std::move(others)}};
-  if (is_dry_run)
-    out["document"] = filed.image.document;
+  if (!is_dry_run)
+    co_return out;
+  out["document"] = filed.image.document;
+  if (const auto gap = new_coverage_gap(std::nullopt, filed.image.document);
+      !gap.empty() && !filed.is_there)
+    out["unchecked"] = gap;
   co_return out;
 }
 
@@ -227,6 +235,40 @@ void change_image(cluster::editable<base_image>& image, const bj::object& change
     merge_rule(image, &base_image::updates, *updates, change_update_rule);
 }
 
+/// Returns the objects that a PATCH changes together: its own, and those of ?with=NAME,NAME.
+std::vector<std::string> patched_objects(const call& c) {
+  std::vector<std::string> out(1, c.at("name"));
+  if (const auto others = c.request.query.find("with"); others != c.request.query.end())
+    for (const auto name : std::views::split(std::string_view(others->second), ','))
+      if (const std::string one(name.begin(), name.end()); !std::ranges::contains(out, one))
+        out.push_back(one);
+  return out;
+}
+
+/// Returns the writes for the objects that the change alters.
+async<protocol::config_writes> writes_of_patch(const call& c, const bj::object& change,
+                                               bool lists_parts) {
+  protocol::config_writes out;
+  for (const auto& name : patched_objects(c)) {
+    if (!is_object_name(name))
+      co_return bad_object_name("with");
+    CUSTOS_CO_TRY(const auto stored, co_await c.nodes.read("base-images", name));
+    cluster::editable<base_image> image(stored);
+    change_image(image, change, lists_parts);
+    const auto changed = bj::serialize(image.document());
+    // The nodes store their own form of a document, so only that form shows a difference.
+    const auto normalised = [&name](std::string_view document) {
+      const auto read = cluster::read_object(object_kind::base_image, name, document);
+      return read ? std::optional(cluster::write_object(*read)) : std::nullopt;
+    };
+    if (const auto after = normalised(changed);
+        !after || after != normalised(bj::serialize(stored)))
+      out.push_back({object_kind::base_image, name, changed,
+                     protocol::digest_of_document(json::canonical(stored))});
+  }
+  co_return out;
+}
+
 /// Fails if the change needs parts and not all nodes can read them.
 async<> patch_image(const call& c, const bj::object& change) {
   const bool has_parts = change.contains("approve_parts") || change.contains("withdraw_part");
@@ -242,10 +284,15 @@ async<> patch_image(const call& c, const bj::object& change) {
     add_warning(c.nodes, "not all nodes are upgraded, so the settings are stored inside the "
                          "firmware, and Secure Boot's state only as a whole");
   }
+  CUSTOS_CO_TRY(auto writes, co_await writes_of_patch(c, change, lists_parts));
+  if (writes.empty())
+    co_return result<void>();
+  if (writes.size() > 1)
+    co_return co_await c.nodes.write_all(std::move(writes));
   const auto edit = [&change, lists_parts](auto& image) {
     change_image(image, change, lists_parts);
   };
-  co_return co_await edit_stored<base_image>(c.nodes, c.at("name"), edit);
+  co_return co_await edit_stored<base_image>(c.nodes, writes.front().name, edit);
 }
 
 } // namespace
@@ -305,7 +352,7 @@ void add_image_operations(operations& to, const rooms& in) {
   to.change({"PATCH", linux_images_path + "/{name}", linux_images_service + ".update",
              p::configure_host_metadata,
              "Sets whether an image is enforced or only reported, and what hosts may update by "
-             "themselves"},
+             "themselves; ?with= names further versions that change with it"},
             image_change_of,
             [](call& c, const bj::object& change) { return patch_image(c, change); });
 }

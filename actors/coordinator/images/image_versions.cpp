@@ -8,6 +8,7 @@
 #include "messages/protocol/attestation/image_parts.hpp"
 
 #include <algorithm>
+#include <array>
 #include <boost/json.hpp>
 #include <cstring>
 #include <set>
@@ -35,10 +36,12 @@ const image_version* find_object(const std::vector<image_version>& present,
   return found == present.end() ? nullptr : &*found;
 }
 
-/// Returns whether a policy requires that PCR 12 stays empty, which earlier releases did not
+/// Returns whether a policy requires that PCR 12 or 13 stays empty, which earlier releases did not
 /// export.
-bool is_empty_pcr_12(const bj::value& policy) {
-  return policy == bj::object{{"pcr", 12}, {"form", "ordered"}, {"events", bj::array()}};
+bool is_empty_stub_pcr(const bj::value& policy) {
+  return std::ranges::any_of(std::array{12, 13}, [&policy](int pcr) {
+    return policy == bj::object{{"pcr", pcr}, {"form", "ordered"}, {"events", bj::array()}};
+  });
 }
 
 /// What a boot is judged by. Whether that is enforced is switched later, and an image that brings
@@ -53,7 +56,7 @@ bj::object content_of(bj::object document, const bj::object& there, const bj::ob
     if (!added.contains(member))
       document.erase(member);
   if (auto* const pcrs = document["pcrs"].if_array())
-    pcrs->erase(std::remove_if(pcrs->begin(), pcrs->end(), is_empty_pcr_12), pcrs->end());
+    pcrs->erase(std::remove_if(pcrs->begin(), pcrs->end(), is_empty_stub_pcr), pcrs->end());
   if (!there.contains("rule"))
     document.erase("rule");
   return document;

@@ -102,7 +102,7 @@ result<void> lift_rejection(host_boots& all, const std::string& id, const seen_d
     return field_error(errc::revision_conflict, "/overrule",
                        "this boot was rejected " + attestation::rejection_in_words(*rejection) +
                            ". To overrule that, run `custos host approve " +
-                           text::shell_operand(all.host) + "` at a terminal or with --yes");
+                           text::shell_operand(all.host) + "`");
   std::erase_if(all.rejected, [&id](const rejected_boot& one) { return one.id == id; });
   return {};
 }
@@ -143,7 +143,7 @@ async<accepted_boot> accept_waiting_boot(const node_ports& ports, const routed_r
     co_return make_error(
         errc::revision_conflict,
         "there is nothing to approve of the running boot. The host has announced this next one: " +
-            next.change + ". To approve that, use a terminal or --yes");
+            next.change + ". To approve that, send its `change`");
   auto& boot = next.boot;
   boot.change = next.change;
   boot.by = r.principal;

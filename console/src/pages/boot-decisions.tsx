@@ -10,10 +10,20 @@ import { count, number } from "../logic/words";
 import { Action } from "../ui/action";
 import { Change, Unusual } from "../ui/change";
 import { Field, textIn } from "../ui/fields";
+import { Acknowledgement } from "./boot-acknowledgement";
 import { APPROVE } from "./host-actions";
 
 const CALLS_IN_FLIGHT = 4;
 const FAILURES_NAMED = 3;
+
+/** The members of a question that an approval has to name. */
+interface NamedQuestion extends Question {
+  unusual?: string;
+  covers?: Record<string, string>;
+}
+
+const leavesUnchecked = (question?: NamedQuestion): boolean =>
+  Object.values(question?.covers ?? {}).includes("no");
 
 interface Props {
   hosts: Host[];
@@ -62,34 +72,52 @@ export function BootDecisions({ hosts, change, unusual, isGroup }: Props): VNode
   const isRejected = hosts.some((one) => one.rejection);
   const names = isGroup && <p>{hosts.map((one) => one.host).join(", ")}</p>;
   // The dialog keeps the functions of one rendering, so these are the questions that it has shown.
-  const shown = new Map<string, Question>();
+  const shown = new Map<string, NamedQuestion>();
 
   async function preview(): Promise<VNode> {
     await forEachHost(hosts, "Checked", async (host) => shown.set(host.host, await questionOf(host, change)));
+    const questions = [...shown.values()];
+    const namesOf = (some: Question[]): string => some.map((one) => one.host).join(", ");
+    const reasons = new Set(questions.flatMap((one) => one.unusual ?? []));
+    const unchecked = questions.filter(leavesUnchecked);
     return (
       <>
-        {grantsOf([...shown.values()], change).map(({ tone, text }) => (
+        {grantsOf(questions, change).map(({ tone, text }) => (
           <p key={text} class={`notice ${tone}`}>
             {text}
           </p>
         ))}
+        {[...reasons].map((why) => (
+          <Acknowledgement key={why} name="unusual">
+            I expected the unusual boot of {namesOf(questions.filter((one) => one.unusual === why))}: {why}.
+          </Acknowledgement>
+        ))}
+        {unchecked.length > 0 && (
+          <Acknowledgement name="unchecked-kernel">
+            I accept that this approval does not check the kernel, arguments or initrd of {namesOf(unchecked)}
+            .
+          </Acknowledgement>
+        )}
       </>
     );
   }
-  function approveOne(host: Host): Promise<void> {
-    const { image, boot } = shown.get(host.host) ?? {};
-    return call("POST", `${hostPath(host)}/approve`, {
+  function approveOne(host: Host, form: FormData): Promise<void> {
+    const question = shown.get(host.host);
+    const named = new URLSearchParams();
+    if (question?.unusual && form.has("unusual")) named.set("unusual", "true");
+    if (leavesUnchecked(question) && form.has("unchecked-kernel")) named.set("unchecked-kernel", "true");
+    return call("POST", `${hostPath(host)}/approve${named.size > 0 ? `?${named}` : ""}`, {
       change,
-      image,
-      boot,
+      image: question?.image,
+      boot: question?.boot,
       overrule: isRejected || undefined,
     });
   }
-  async function approve(_: FormData, progress: (text: string) => void): Promise<void> {
-    // The first call runs alone, so that the guard can ask its question and number the change.
+  async function approve(form: FormData, progress: (text: string) => void): Promise<void> {
+    // The first call runs alone, so that the guard can number the change.
     const [first, ...others] = hosts;
-    if (first) await approveOne(first);
-    await forEachHost(others, `Approved ${first?.host}, and`, approveOne, progress);
+    if (first) await approveOne(first, form);
+    await forEachHost(others, `Approved ${first?.host}, and`, (host) => approveOne(host, form), progress);
   }
   function reject(form: FormData, progress: (text: string) => void): Promise<void> {
     const reason = textIn(form, "reason") || undefined;
@@ -107,7 +135,6 @@ export function BootDecisions({ hosts, change, unusual, isGroup }: Props): VNode
         title={`Approve what ${these} ${booted}?`}
         tone={unusual || isRejected ? "danger" : "primary"}
         needs={APPROVE}
-        isPartialPreview
         preview={preview}
         run={approve}
         done={`Approved the boot of ${these}.`}

@@ -25,7 +25,7 @@ export function ImageUpdates({ name, object, versions }: Props): VNode {
   const path = imagesPath(useSite().authority);
   const image = useReading<{ updates?: object }>(`${path}/${step(object)}`, { live: false });
   async function setRule(updates: { signers: string[] } | null): Promise<void> {
-    for (const version of versions) await call("PATCH", `${path}/${step(version)}`, { updates });
+    await call("PATCH", `${path}/${step(object)}?with=${versions.map(step).join(",")}`, { updates });
   }
   return (
     <Shown of={image}>
@@ -47,6 +47,7 @@ export function ImageUpdates({ name, object, versions }: Props): VNode {
               label="Accept signed"
               title={`Accept signed updates of ${name}?`}
               needs={CONFIGURE}
+              statesEffect
               run={(form) => setRule({ signers: certificatesIn(textIn(form, "signers")) })}
               done={`Signed updates of ${name} need no approval.`}
             >

@@ -12,6 +12,7 @@ import { Field } from "../ui/fields";
 import { Page, Shown } from "../ui/layout";
 import { Table } from "../ui/table";
 import { State, Time } from "../ui/values";
+import { Acknowledgement } from "./boot-acknowledgement";
 import { ImageUpdates } from "./image-updates";
 
 const CONFIGURE = "TrustedAdmin.ConfigureHostMetadata";
@@ -32,6 +33,8 @@ interface Filed {
   version: string;
   outcome: "created" | "unchanged";
   document: unknown;
+  /** What the image leaves out, such as "does not check the initrd". */
+  unchecked?: string;
 }
 
 interface Simulation {
@@ -62,7 +65,13 @@ export function Images(): VNode {
           needs={CONFIGURE}
           isPartialPreview
           preview={(form) => simulateImport(authority, form.get("file") as File)}
-          run={(form) => call("POST", `${path}?action=import`, form.get("file"))}
+          run={(form) =>
+            call(
+              "POST",
+              `${path}?action=import${form.has("unchecked-kernel") ? "&unchecked-kernel=true" : ""}`,
+              form.get("file"),
+            )
+          }
           done="Imported the image."
         >
           <Field
@@ -144,6 +153,11 @@ async function simulateImport(authority: string, file: File): Promise<VNode> {
           ` The servers keep no evidence of ${count(simulated.without_evidence, "host")}.`}{" "}
         {textOf(simulated.details)}
       </p>
+      {filed.unchecked && (
+        <Acknowledgement name="unchecked-kernel">
+          I accept that this image {filed.unchecked}, so that a host gets keys with any.
+        </Acknowledgement>
+      )}
       <Table
         rows={changed}
         columns={{
