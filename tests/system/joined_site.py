@@ -19,6 +19,12 @@ from stack import Stack, test_arguments, wait_for
 KERNEL = "6.1.0-1"
 
 
+def named(stack, host, *options):
+    """Returns the option that names the host's waiting boot, as an unusual one needs."""
+    shown = stack.custos_json("host", "approve", host, *options, "--dry-run")
+    return "--boot", (shown["approval"] if "--as-image" in options else shown[0])["boot"]
+
+
 class JoinedSiteTest(unittest.TestCase):
     """Each test gets its own site, with the image web and the provider disk."""
     binaries = None

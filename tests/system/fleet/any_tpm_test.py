@@ -56,7 +56,7 @@ class AnyTpm(FleetTest):
         self.assertTrue(self.attests(golden))
         keys = {one.name: self.create_key(one.name) for one in (golden, vouched)}
         self.assertIn("(hpe-3) will lose",
-                      self.script("provider", "set", "disk", "--claim", "tpm=maker").stderr)
+                      self.script("provider", "set", "disk", "--claim", "tpm=maker", "--yes").stderr)
         self.assertEqual([self.opens(*one) for one in keys.items()], [True, False])
         self.assertIn("(hpe-1) will lose", self.script("trust", "remove", "tpm-maker", "--yes").stderr)
         self.assertNotEqual(s.agent("hpe-1", "get-key", "--ciphertext", keys["hpe-1"][0],

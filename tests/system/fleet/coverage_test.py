@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What `inspect`, the approval, the list, the token and strict mode do about a partly measured boot."""
+"""What `inspect`, the approval, the list, the token and an import do about a partly measured boot."""
 
 import base64
 import json
@@ -7,7 +7,7 @@ import re
 
 from servers import FleetTest
 
-from joined_site import main
+from joined_site import main, named
 from stack import wait_for
 
 GAP = "does not check the kernel's arguments or the initrd"
@@ -36,7 +36,11 @@ class Coverage(FleetTest):
         whole = self.add("dell", 1)
         partial = self.add("dell", 2, prepare=lambda one: one.changes.append(without_grub_measurements))
         self.approve("dell-1", "--as-image", "web", "--trust-tpm")
-        self.assertIn(GAP, self.approve("dell-2", "--as-image", "bare", "--trust-tpm").stderr)
+        trusted = self.custos("trust", "list")
+        self.assertIn("--unchecked-kernel", self.approve("dell-2", "--as-image", "bare", code=64).stderr)
+        self.assertEqual(self.custos("trust", "list"), trusted)
+        self.assertIn(GAP, self.approve("dell-2", "--as-image", "bare", "--unchecked-kernel").stderr)
+        self.assertIn("image-unchecked", self.script("status", code=1).stderr)
         listed = {one["host"]: one.get("image_covers") for one in self.stack.custos_json("host", "list")}
         expected = {"kernel": "yes", "arguments": "no", "initrd": "no"}
         self.assertEqual(listed, {"dell-1": None, "dell-2": expected})
@@ -47,24 +51,41 @@ class Coverage(FleetTest):
         self.power_on(whole, has_log=False)
         self.assertRegex(self.inspect(whole), "^This machine can attest, but it is unknown")
 
-    def test_a_strict_site_refuses_such_an_image_until_it_is_confirmed(self):
+    def test_such_an_image_is_refused_unless_it_is_named(self):
         server, file = self.add("dell", 1), self.folder / "bare.json"
         self.custos("image", "export", "--event-log", self.stack.hosts[server.name]["log"], "--pcrs", "0-7",
                     "--name", "bare", "--image-version", "1", "--out", file)
-        self.custos("trust", "settings", "--strict-changes", "true")
-        self.assertIn(GAP, self.script("image", "import", file, code=64).stderr)
+        self.assertIn(GAP, self.script("image", "import", file, "--yes", code=64).stderr)
         self.assertEqual(self.stack.custos_json("image", "list"), [])
-        self.script("--yes", "image", "import", file)
+        self.script("image", "import", file, "--unchecked-kernel")
+        self.script("image", "import", file)
+
+        self.custos("image", "audit", "bare", "on")
+        self.script("image", "audit", "bare", "off", "--yes", code=64)
+        self.custos("image", "audit", "bare", "off", "--unchecked-kernel")
+        export = self.folder / "site.yaml"
+        self.custos("export", "-o", export)
+        self.custos("image", "delete", "bare", "--yes")
+        deletion = self.last_change()
+        self.assertIn("--unchecked-kernel", self.script("apply", "-f", export, "--yes", code=64).stderr)
+        self.assertEqual(self.stack.custos_json("image", "list"), [])
+        self.custos("undo", deletion, "--yes")
+        self.custos("image", "delete", "bare", "--yes")
+        self.custos("apply", "-f", export, "--unchecked-kernel")
+        self.assertEqual(len(self.stack.custos_json("image", "list")), 1)
 
     def test_an_approval_for_one_host_cannot_pass_for_the_coverage_of_its_image(self):
         server = self.add("dell", 1)
         self.approve("dell-1", "--as-image", "web", "--trust-tpm")
-        self.custos("trust", "settings", "--strict-changes", "true")
         server.changes.append(without_grub_measurements)
         self.assertFalse(self.comes_back(server))
         self.assertIn(f"the approval {GAP}", self.question())
-        self.assertIn(GAP, self.script("host", "approve", "dell-1", code=64).stderr)
-        self.assertIn(GAP, self.approve("dell-1").stderr)
+        self.approve("--all", code=75)
+        self.assertIn(GAP, self.approve_unusual("dell-1", code=64).stderr)
+        status, answer = self.api("POST", "/attestation/hosts/dell-1/approve?unusual=true",
+                                  {"boot": named(self.stack, "dell-1")[1]}, {"Custos-Confirm": "yes"})
+        self.assertEqual((status, GAP in str(answer)), (400, True))
+        self.approve_unusual("dell-1", "--unchecked-kernel")
         self.assertIn(f"its approval {GAP}", self.custos("host", "list"))
         self.assertEqual(self.covers_in_token(server), {"kernel": "yes", "arguments": "no", "initrd": "no"})
 

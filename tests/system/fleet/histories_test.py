@@ -145,7 +145,7 @@ class Histories(FleetTest):
         question = self.question(host.name)
         print(question, end="")
         self.check_question(host, question)
-        printed = self.approve(host.name).stdout
+        printed = (self.approve_unusual if "UNUSUAL" in question else self.approve)(host.name).stdout
         self.assertIn(re.search(r"changed: +(.*)", question)[1], printed)
         self.assertIn("is attested", printed)
         image = self.verdict_of(host)["verdict"]["image"]

@@ -65,9 +65,9 @@ class ImageParts(FleetTest):
 
     def test_only_an_administrator_approves_a_boot_whose_missing_log_hides_a_withdrawn_part(self):
         self.assertFalse(self.boots(self.second, revoking(1)))
-        self.custos("image", "firmware", "web", "--from", "dell-2")
+        self.custos("image", "firmware", "web", "--from", "dell-2", "--yes")
         [dbx] = [one for one in self.listed("dbx") if one["approved"]]
-        self.custos("image", "firmware", "web", "--withdraw", dbx["id"])
+        self.custos("image", "firmware", "web", "--withdraw", dbx["id"], "--yes")
         self.assertFalse(self.comes_back(self.second, has_log=False))
         self.assertIn("it passes even with the withdrawn dbx", self.question("dell-2"))
         operator = self.user_with("Custos.ApproveHosts", "TrustedAdmin.ReadTrustedHosts")
@@ -75,7 +75,7 @@ class ImageParts(FleetTest):
         self.assertEqual(refused.returncode, 77)
         self.assertIn("the dbx that the image has withdrawn", refused.stderr)
         self.assertFalse(self.attests(self.second))
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         self.assertTrue(self.attests(self.second))
 
     def test_a_shared_signer_is_named_listed_combined_and_withdrawn_for_good(self):
@@ -83,7 +83,7 @@ class ImageParts(FleetTest):
         signer, _ = self.trusting("Owner")
         self.assertFalse(self.boots(a, signer, hardened))
         question = self.question(a.name, "--like")
-        self.approve(a.name, "--like")
+        self.approve_unusual(a.name, "--like")
         [shared] = [one for one in self.listed("signers") if one["approved"]]
         self.assertRegex(question, f"signers {shared['id']} .*'Owner'")
         self.assertRegex(self.custos("image", "firmware", "web"),
@@ -92,25 +92,25 @@ class ImageParts(FleetTest):
         self.assertIn(shared, firmware["parts"])
 
         self.assertFalse(self.boots(a, revoking(1)))
-        self.custos("image", "firmware", "web", "--from", a.name)
+        self.custos("image", "firmware", "web", "--from", a.name, "--yes")
         self.assertTrue(self.boots(b, signer, revoking(1)))
         key = self.create_key(b.name)
         self.custos("export", "-o", export)
         self.assertIn("(dell-2) will lose",
-                      self.script("image", "firmware", "web", "--withdraw", shared["id"]).stderr)
+                      self.script("image", "firmware", "web", "--withdraw", shared["id"], "--yes").stderr)
         with_old_token = self.stack.agent(b.name, "get-key", "--ciphertext", key[0], check=False)
         self.assertNotEqual(with_old_token.returncode, 0)
         self.assertRegex(self.custos("audit", "changes"), f"withdrawn_parts: .*signers {shared['id']}")
         self.custos("undo", self.last_change(), "--yes")
         self.assertTrue(self.opens(b.name, key))
 
-        self.custos("image", "firmware", "web", "--withdraw", shared["id"])
+        self.custos("image", "firmware", "web", "--withdraw", shared["id"], "--yes")
         self.custos("apply", "-f", export)
         self.assertTrue(self.attests(a))
         self.import_version(a, 2)
         self.assertFalse(self.attests(b))
         self.assertIn("custos image firmware web --from", self.approve(b.name, code=77).stderr)
-        self.custos("image", "firmware", "web", "--from", b.name)
+        self.custos("image", "firmware", "web", "--from", b.name, "--yes")
         self.assertTrue(self.opens(b.name, key))
         self.assertFalse(self.boots(a, signer, hardened, revoking(2)))
 
@@ -131,7 +131,7 @@ class ImageParts(FleetTest):
 
         self.custos("undo", deletion, "--yes")
         self.assertTrue(self.opens(a.name, key))
-        self.custos("image", "firmware", "web", "--approve", old["id"])
+        self.custos("image", "firmware", "web", "--approve", old["id"], "--yes")
         self.custos("image", "delete", "web", "1", "--yes")
         self.assertTrue(self.opens(a.name, key))
 
@@ -147,7 +147,7 @@ class ImageParts(FleetTest):
         self.custos("image", "firmware", "web", "--withdraw", firmware["id"], "--yes")
         self.assertIn("comes back with the withdrawals", self.script("undo", deletion, "--yes").stderr)
         self.assertFalse(self.attests(b))
-        self.custos("image", "firmware", "web", "--approve", firmware["id"])
+        self.custos("image", "firmware", "web", "--approve", firmware["id"], "--yes")
         self.assertTrue(self.attests(b))
 
         self.custos("image", "firmware", "web", "--withdraw", dbx["id"], "--yes")
@@ -172,7 +172,7 @@ class ImageParts(FleetTest):
         change = self.last_change()
         self.custos("apply", "-f", export)
         self.assertEqual(self.last_change(), change)
-        self.custos("image", "firmware", "web", "--approve", firmware["id"])
+        self.custos("image", "firmware", "web", "--approve", firmware["id"], "--yes")
         self.assertTrue(self.attests(a))
 
     def test_an_old_copy_that_lists_one_withdrawal_keeps_a_later_one(self):
@@ -181,7 +181,7 @@ class ImageParts(FleetTest):
         [first] = self.listed("firmware")
         b.firmware = 2
         self.assertFalse(self.boots(b))
-        self.custos("image", "firmware", "web", "--from", b.name)
+        self.custos("image", "firmware", "web", "--from", b.name, "--yes")
         [second] = [one for one in self.listed("firmware") if one["id"] != first["id"]]
         self.custos("image", "firmware", "web", "--withdraw", second["id"], "--yes")
         self.custos("export", "-o", export)
@@ -202,11 +202,12 @@ class ImageParts(FleetTest):
         a.firmware = b.firmware = 2
         self.assertFalse(self.boots(a, revoking(1)))
         self.approve(a.name, "--like")
-        self.assertIn(dbx["id"], self.custos("image", "firmware", "web", "--withdraw", firmware["id"]))
+        self.assertIn(dbx["id"],
+                      self.custos("image", "firmware", "web", "--withdraw", firmware["id"], "--yes"))
         self.assertTrue(self.boots(b))
-        self.custos("image", "firmware", "web", "--withdraw", dbx["id"])
+        self.custos("image", "firmware", "web", "--withdraw", dbx["id"], "--yes")
         self.assertEqual([self.attests(a), self.attests(b)], [True, False])
-        self.custos("image", "firmware", "web", "--approve", dbx["id"])
+        self.custos("image", "firmware", "web", "--approve", dbx["id"], "--yes")
         self.assertTrue(self.attests(b))
         self.assertIn("lists the ids", self.custos("image", "firmware", "web", "--withdraw", "0" * 12,
                                                    check=False).stderr)
@@ -216,20 +217,20 @@ class ImageParts(FleetTest):
         (one, one_file), (other, other_file) = self.trusting("One"), self.trusting("Other")
         new_shim = extending("SbatLevel", b"grub,9\n")
         self.assertFalse(self.boots(a, new_shim))
-        self.approve(a.name)
+        self.approve_unusual(a.name)
         self.custos("image", "secure-boot", "web", "--certificate", one_file, "--certificate", other_file,
-                    "--revocations")
+                    "--revocations", "--yes")
         self.assertTrue(self.boots(a, new_shim, one, revoking(1)))
         self.assertTrue(self.boots(b, other))
         self.custos("export", "-o", export)
 
         [certificate] = [row for row in self.listed("certificate") if row["label"].startswith("One")]
-        self.custos("image", "firmware", "web", "--withdraw", certificate["id"])
+        self.custos("image", "firmware", "web", "--withdraw", certificate["id"], "--yes")
         self.custos("apply", "-f", export)
         self.assertEqual([self.attests(a), self.attests(b)], [False, True])
-        self.custos("image", "secure-boot", "web", "--certificate", one_file)
+        self.custos("image", "secure-boot", "web", "--certificate", one_file, "--yes")
         self.assertTrue(self.attests(a))
-        self.custos("image", "firmware", "web", "--withdraw", self.listed("dbx-updates")[0]["id"])
+        self.custos("image", "firmware", "web", "--withdraw", self.listed("dbx-updates")[0]["id"], "--yes")
         self.assertEqual([self.attests(a), self.attests(b)], [False, True])
 
 

@@ -129,11 +129,14 @@ class OwnParts(unittest.TestCase):
             self.export(golden, *options)
             self.assertFalse(self.matches(server.boot()))
 
-    def test_pcr_12_must_stay_empty_and_an_earlier_image_keeps_its_meaning(self):
+    def test_pcrs_12_and_13_must_stay_empty_and_an_earlier_image_keeps_its_meaning(self):
         boot = self.twin("smc")
         with_arguments = copy.deepcopy(boot)
         with_arguments.events.append(event(12, EV_ACTION, b"single", b"single"))
         self.assertFalse(self.matches(with_arguments))
+        with_extension = copy.deepcopy(boot)
+        with_extension.events.append(event(13, EV_ACTION, b"tools.raw", b"tools.raw"))
+        self.assertFalse(self.matches(with_extension))
         image = json.loads(self.image.read_text())
         del image["own_firmware"]
         self.image.write_text(json.dumps(image))

@@ -64,13 +64,15 @@ class Moves(WebSite):
                          ("web", "lab", ["lab-keys"]))
         self.boot_into(self.golden, "6.1.0-2")
         done = operator("host", "approve", "--all", "--yes")
-        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(done.returncode, 75, done.stderr)
         self.assertIn("Ask an administrator to run `custos host approve dell-2`", done.stderr)
         self.assertIn("dell-1 is attested", done.stdout, done.stderr)
         self.assertEqual(operator("host", "approve", "dell-2").returncode, 77)
         self.assertFalse(self.opens("dell-2", key))
 
-        warnings = self.script("host", "approve", "dell-2").stderr
+        self.assertIn("it moves from the image web to lab", self.approve("--all", code=75).stderr)
+        self.approve("dell-2", code=64)
+        warnings = self.approve_unusual("dell-2").stderr
         self.assertIn("dell-2 has moved from the image web to lab", warnings)
         self.assertIn("dell-2 has gained the keys of lab-keys", warnings)
         self.assertTrue(self.opens("dell-2", key))
@@ -80,12 +82,12 @@ class Moves(WebSite):
     def test_a_lost_record_of_the_last_boot_lets_no_operator_move_the_host_back(self):
         s, key, operator = self.stack, self.add_lab(), self.user_with(*OPERATOR)
         self.boot_into(self.host, *LAB)
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         s.stop(first := s.custos_json("host", "verdict", "dell-2")["node"])
         self.script("host", "approve", "dell-2", "--withdraw", "--yes")
         wait_for_next_second()
         self.boot_into(self.host, "6.1.0-1")
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         second = s.custos_json("host", "verdict", "dell-2")["node"]
         s.start_node(first)
         s.wait_agreed()
@@ -119,7 +121,7 @@ class SeveralNodes(WebSite):
         self.stack.stop(first)
         wait_for_next_second()
         self.boot_into(self.host, *LAB)
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         second = self.node_of_host()
         self.start_again(first)
         self.stack.stop(second)
@@ -134,7 +136,7 @@ class SeveralNodes(WebSite):
     def test_an_earlier_boot_is_not_listed_while_the_node_of_the_running_one_is_away(self):
         self.stack.stop(first := self.node_of_host())
         self.boot_into(self.host, *LAB)
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         second = self.node_of_host()
         self.start_again(first)
         self.stack.stop(second)
@@ -148,7 +150,7 @@ class SeveralNodes(WebSite):
         self.stack.stop(first := self.node_of_host())
         wait_for_next_second()
         self.boot_into(self.host, *LAB)
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         second = self.node_of_host()
         self.start_again(first)
         self.power_off(self.host)
@@ -201,7 +203,7 @@ class SeveralNodes(WebSite):
         self.start_again(node)
         wait_for_next_second()
         self.boot_into(self.host, *LAB)
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         self.power_off(self.host)
         self.assertEqual((self.node_of_host(), self.listed_kernel("dell-2")), (node, LAB[0]))
         self.stack.stop(node)
@@ -213,7 +215,7 @@ class SeveralNodes(WebSite):
 
     def test_a_new_machine_inherits_no_boot_from_a_node_that_missed_the_forget(self):
         self.boot_into(self.host, *LAB)
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         node = self.node_of_host()
         self.power_off(self.host)
         self.stack.stop(node)
@@ -228,7 +230,7 @@ class SeveralNodes(WebSite):
         self.assertEqual(self.kernels_in_history(), [])
         self.assertNotIn("accepted for this host", self.custos("host", "show", "dell-2"))
         self.assertRegex(self.question("dell-2"), r"6.1.0-1 -> 5.10.0-9.*\+apparmor=0 \+quiet")
-        self.approve("dell-2", "--trust-tpm")
+        self.approve_unusual("dell-2", "--trust-tpm")
         self.assertEqual(self.kernels_in_history(), ["5.10.0-9"])
 
 
@@ -240,7 +242,7 @@ class Questions(WebSite):
         trust_tpm_maker(self.stack)
         self.custos("host", "attest", "--all", check=False)
         self.assertIn("since no node knows an accepted boot", self.question("dell-4"))
-        self.assertEqual(operator("host", "approve", "dell-4").returncode, 0)
+        self.assertEqual(operator("host", "approve", "dell-4", "--yes").returncode, 0)
         self.add_lab()
         self.assertIn("might move to another image", operator("host", "approve", "dell-5").stderr)
 
@@ -270,7 +272,7 @@ class Questions(WebSite):
         self.assertFalse(self.comes_back(self.host))
         self.assertIn("dell-2 is left out", self.approve("dell-1", "--like").stderr)
         self.assertIn("not planned", self.approve("--all").stderr)
-        self.assertIn("To overrule that", self.script("host", "approve", "dell-2", code=1).stderr)
+        self.assertIn("this boot was rejected", self.approve("dell-2", code=64).stderr)
         self.assertFalse(self.attests(self.host))
         shown = self.person(b"yes", "host", "approve", "dell-2").stdout
         self.assertRegex(shown, r"(?s)this boot was rejected.*rejected: +by \S+ at \S+: not planned")
@@ -298,7 +300,7 @@ class Questions(WebSite):
         self.boot_into(self.host, "6.1.0-3")
         self.assertIn("6.1.0-3", self.question())
         self.boot_into(self.host, "6.1.0-2")
-        self.assertIn("overrules the rejection", self.approve("dell-2").stderr)
+        self.assertIn("overrules the rejection", self.approve_unusual("dell-2").stderr)
         self.assertTrue(self.attests(self.host))
 
     def test_a_rejected_boot_is_recognised_whether_it_is_announced_or_runs(self):
@@ -307,7 +309,8 @@ class Questions(WebSite):
         self.custos("host", "reject", "dell-2")
         self.host.install("6.2")
         self.announce(self.host)
-        self.approve("--all")
+        self.assertIn("another boot of this host was rejected", self.approve("--all", code=75).stderr)
+        self.approve_unusual("dell-2")
         self.assertTrue(self.comes_back(self.host))
         self.host.install("6.2", "init=/bin/sh")
         self.announce(self.host)
@@ -322,12 +325,12 @@ class Questions(WebSite):
         self.golden.install("6.3", "single")
         self.announce(self.golden)
         self.assertEqual(self.question(), "")
-        self.assertIn("overrules the rejection", self.approve("dell-1").stderr)
+        self.assertIn("overrules the rejection", self.approve_unusual("dell-1").stderr)
         self.assertTrue(self.comes_back(self.golden))
 
     def test_without_a_last_boot_the_question_has_every_difference_from_the_image(self):
         self.boot_into(self.host, *LAB)
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         self.boot_into(self.host, LAB[0], 'apparmor=0 x="a b"')
         self.assertRegex(self.question(), r'changed: +command line: \+x="a b"')
         self.custos("host", "rename", "dell-2", "db-2", "--yes")
@@ -336,7 +339,7 @@ class Questions(WebSite):
 
     def test_after_a_boot_without_a_log_the_question_names_the_kernel_and_its_arguments(self):
         self.assertFalse(self.comes_back(self.host, has_log=False))
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         self.boot_into(self.host, "5.10.0-9", "init=/bin/sh")
         question = self.question()
         self.assertRegex(question, r"had no log.*\n +changed: +kernel now 5.10.0-9, .* ro init=/bin/sh")
@@ -351,11 +354,11 @@ class Questions(WebSite):
             self.assertEqual(question.count("no log explains"), 1, question)
             self.assertNotRegex(question, r" changed: .*(firmware|Secure Boot|option ROMs|partition)")
             self.assertIn("unchanged: firmware and Secure Boot", question)
-            self.approve("dell-2")
+            self.approve_unusual("dell-2")
 
     def test_a_withdrawn_boot_is_not_shown_as_accepted(self):
         self.boot_into(self.host, *LAB)
-        self.approve("dell-2")
+        self.approve_unusual("dell-2")
         self.power_off(self.host)
         self.approve("dell-2", "--withdraw")
         self.assertIn("refused boot", self.custos("host", "show", "dell-2"))
@@ -395,7 +398,7 @@ class Questions(WebSite):
         self.custos("export", "-o", export)
         self.custos("apply", "-f", export)
         self.assertEqual(self.stored("quarantines/dell-2"), first)
-        self.custos("host", "quarantine", "dell-2", "off")
+        self.custos("host", "quarantine", "dell-2", "off", "--yes")
         self.assertEqual(self.stack.custos_json("undo")[0]["description"], "ended the quarantine of dell-2")
         self.custos("undo", self.last_change(), "--yes")
         self.assertEqual(self.stored("quarantines/dell-2"), first)

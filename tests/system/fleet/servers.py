@@ -7,7 +7,7 @@ import tempfile
 import uuid
 
 from hosts.recorded_log import EV_NO_ACTION, Boot
-from joined_site import JoinedSiteTest
+from joined_site import JoinedSiteTest, named
 from outside_data import outside_data
 from root.boot_folder import BootFolder
 from stack import Stack, wait_for
@@ -138,3 +138,6 @@ class FleetTest(JoinedSiteTest):
 
     def approve(self, *arguments, code=0):
         return self.script("host", "approve", *arguments, "--yes", code=code)
+
+    def approve_unusual(self, host, *options, code=0):
+        return self.approve(host, *options, *named(self.stack, host, *options), code=code)

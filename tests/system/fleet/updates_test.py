@@ -6,6 +6,8 @@ from servers import EV_VARIABLE, FleetTest, first_in, with_card
 from hosts.recorded_log import EV_IPL, Event
 from joined_site import main
 
+CONFIRMED = {"Custos-Confirm": "yes"}
+
 
 def without_secure_boot(boot):
     state = next(e for e in boot.events if (e.pcr, e.kind) == (7, EV_VARIABLE))
@@ -31,7 +33,8 @@ class Updates(FleetTest):
 
     def approve_after_reboot(self, server, *options, **how):
         self.assertFalse(self.comes_back(server, **how))
-        return self.approve(server.name, *options).stdout
+        is_unusual = "UNUSUAL" in self.question(server.name)
+        return (self.approve_unusual if is_unusual else self.approve)(server.name, *options).stdout
 
     def test_a_host_that_reboots_early_is_not_called_the_only_one_with_its_change(self):
         early = self.add("dell", 3)
@@ -40,7 +43,7 @@ class Updates(FleetTest):
             server.install("6.1.0-2")
             self.announce(server)
         self.assertFalse(self.comes_back(early))
-        self.assertIn("dell-3 (UNUSUAL: it has rebooted", self.question())
+        self.assertIn("dell-3 (it has rebooted", self.question())
 
     def test_withdrawn_firmware_is_refused_despite_approvals_old_files_and_new_versions(self):
         a, b, s = self.first, self.second, self.stack
@@ -50,7 +53,7 @@ class Updates(FleetTest):
         a.firmware = 2
         self.approve_after_reboot(a, "--like")
         self.assertIn("(dell-2) will lose", self.script("image", "firmware", "web", "--withdraw",
-                                                        old["id"]).stderr)
+                                                        old["id"], "--yes").stderr)
         self.assertNotEqual(s.agent(b.name, "get-key", "--ciphertext", key[0], check=False).returncode, 0)
         self.custos("apply", "-f", export)
         self.custos("image", "export", "--host", a.name, "--name", "web", "--image-version", 2,
@@ -58,7 +61,7 @@ class Updates(FleetTest):
         self.custos("image", "import", image)
         self.assertEqual([self.attests(a), self.attests(b)], [True, False])
         self.assertIn("custos image firmware web --from", self.approve(b.name, code=77).stderr)
-        self.custos("image", "firmware", "web", "--from", b.name)
+        self.custos("image", "firmware", "web", "--from", b.name, "--yes")
         self.assertTrue(self.opens(b.name, key))
         self.custos("undo", self.last_change(), "--yes")
         self.assertFalse(self.opens(b.name, key))
@@ -71,7 +74,7 @@ class Updates(FleetTest):
         self.approve_after_reboot(a, "--like")
         b.changes = [with_card]
         self.assertFalse(self.comes_back(b))
-        self.custos("image", "firmware", "web", "--from", a.name)
+        self.custos("image", "firmware", "web", "--from", a.name, "--yes")
         self.assertTrue(self.attests(b))
         b.firmware = 1
         self.assertFalse(self.comes_back(b))
@@ -88,14 +91,15 @@ class Updates(FleetTest):
         key = self.create_key(b.name)
         _, of_setting = self.stack.custos_json("host", "verdict",
                                                b.name)["verdict"]["accepted_boot"].split("+")
-        self.assertEqual(self.api("DELETE", f"/attestation/hosts/{b.name}/boots/{of_setting}")[0], 204)
+        self.assertEqual(self.api("DELETE", f"/attestation/hosts/{b.name}/boots/{of_setting}", None,
+                                  CONFIRMED)[0], 204)
         self.assertNotEqual(self.stack.agent(b.name, "get-key", "--ciphertext", key[0],
                                              check=False).returncode,
                             0)
 
     def test_an_approval_without_secure_boot_does_not_extend_to_announced_software(self):
         b = self.second
-        self.assertIn("Debian Secure Boot CA", self.script("image", "updates", "web", "on").stderr)
+        self.assertIn("Debian Secure Boot CA", self.script("image", "updates", "web", "on", "--yes").stderr)
         b.changes = [without_secure_boot]
         self.approve_after_reboot(b)
         b.changes = []
@@ -116,16 +120,17 @@ class Updates(FleetTest):
         b.install("6.1.0-2", f"{many} z=/bin/sh...")
         self.announce(b)
         self.assertIn("+z=/bin/sh...", self.question())
-        self.assertIn("differs in another way", str(self.api("POST", f"/attestation/hosts/{b.name}/approve",
-                                                             {"change": seen["change"]})))
+        answer = self.api("POST", f"/attestation/hosts/{b.name}/approve?unusual=true",
+                          {"change": seen["change"]}, CONFIRMED)
+        self.assertIn("differs in another way", str(answer))
         self.assertFalse(self.comes_back(b))
         self.assertIn("+z=/bin/sh...", self.question())
-        self.approve(b.name)
+        self.approve_unusual(b.name)
         b.install("6.1.0-3")
         self.announce(b)
         self.stack.stop("n1")
         self.stack.start_node("n1")
-        self.assertIn("may reboot", self.approve(b.name).stdout)
+        self.assertIn("may reboot", self.approve_unusual(b.name).stdout)
         self.assertEqual((self.announce(b).returncode, self.question()), (0, ""))
         self.assertTrue(self.comes_back(b))
 
@@ -145,7 +150,7 @@ class Updates(FleetTest):
         self.approve(b.name, code=77)
         self.assertFalse(self.comes_back(b, has_log=False))
         self.assertIn("UNUSUAL: its log", self.question())
-        self.assertIn("is attested", self.approve(b.name).stdout)
+        self.assertIn("is attested", self.approve_unusual(b.name).stdout)
 
     def test_a_card_hides_no_firmware_and_own_settings_survive_an_update(self):
         a, b = self.first, self.second
@@ -157,7 +162,7 @@ class Updates(FleetTest):
         a.firmware, a.changes = 1, [with_card]
         self.assertFalse(self.comes_back(a))
         self.assertRegex(self.question(), " changed: +firmware .* -> .*, option ROMs")
-        self.custos("image", "firmware", "web", "--withdraw", old["id"])
+        self.custos("image", "firmware", "web", "--withdraw", old["id"], "--yes")
         self.assertFalse(self.attests(b))
         self.approve(a.name, code=77)
         b.firmware = 2
@@ -169,7 +174,7 @@ class Updates(FleetTest):
         self.approve_after_reboot(a)
         a.install("6.1.0-1", "apparmor=1 apparmor=0")
         self.announce(a)
-        self.assertIn("apparmor=1 apparmor=0", self.script("host", "approve", a.name, code=1).stderr)
+        self.assertIn("apparmor=1 apparmor=0", self.approve("--all", code=75).stderr)
         b.changes = [with_stub_argument]
         self.assertFalse(self.comes_back(b))
         for host, shown in (a, "reordered"), (b, r"\+selinux=0"):

@@ -46,7 +46,7 @@ class Approvals(unittest.TestCase):
         cls.stack.custos("image", "import", image)
 
     def allow_updates(self, image):
-        self.stack.custos("image", "updates", image, "on", "--signer", self.stack.admin / "ca.crt")
+        self.stack.custos("image", "updates", image, "on", "--signer", self.stack.admin / "ca.crt", "--yes")
 
     def reboot(self, host, boot):
         """Returns whether the host is attested with this boot; otherwise no image matched it."""
@@ -102,9 +102,9 @@ class Approvals(unittest.TestCase):
     def test_records_name_the_person_and_the_boot(self):
         s = self.stack
         self.assertFalse(self.reboot("a", Boot(NEW_KERNEL).with_kernel(b"on record")))
-        boot = s.custos_json("host", "approve", "a")
+        boot = s.custos_json("host", "approve", "a", "--yes")
         expected = f"{boot['id']} of {boot['image']}: {boot['change']} "
-        s.custos("host", "approve", "a", "--withdraw")
+        s.custos("host", "approve", "a", "--withdraw", "--yes")
         for action in ("host.approve", "host.withdraw"):
             wait_for(f"{action} names the boot", lambda one=action: self.last_record(one)[0] == expected)
             behalf = self.last_record(action)[1]

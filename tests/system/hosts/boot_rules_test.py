@@ -82,10 +82,10 @@ class BootRules(unittest.TestCase):
     def test_the_previous_kernel_boots_from_the_menu_of_an_approved_update(self):
         self.import_image()
         self.assertIn("is not known", self.boot(Boot(NEW_KERNEL))["message"])
-        self.stack.custos("host", "approve", "a")
+        self.stack.custos("host", "approve", "a", "--yes")
         self.assertTrue(self.boot(with_grubenv(previous_from_menu(), b"grub-reboot"))["accepted"])
         self.assertTrue(self.boot(with_grubenv(Boot(NEW_KERNEL), b"the boot after it"))["accepted"])
-        self.stack.custos("host", "approve", "a", "--withdraw")
+        self.stack.custos("host", "approve", "a", "--withdraw", "--yes")
         self.assertFalse(self.boot(Boot(NEW_KERNEL))["accepted"])
 
     def test_an_image_without_a_rule_stays_exact_and_can_be_imported_again(self):
@@ -116,7 +116,7 @@ class BootRules(unittest.TestCase):
                               ("running.bin", running.log())):
             self.write(name, content)
         self.import_image(log=self.folder / "running.bin")
-        s.custos("image", "updates", "grub", "on", "--signer", s.admin / "ca.crt")
+        s.custos("image", "updates", "grub", "on", "--signer", s.admin / "ca.crt", "--yes")
         self.assertTrue(self.boot(running)["accepted"])
 
         done = s.agent("a", "--event-log", s.hosts["a"]["log"], "announce", "--boot", self.folder / "boot",
@@ -139,7 +139,7 @@ class BootRules(unittest.TestCase):
         self.assertTrue(self.boot(Boot(OLD_KERNEL))["accepted"])
         self.assertFalse(self.boot(updated)["accepted"])
         self.assertIn("db: +Example UEFI CA 2023", s.custos("host", "approve"))
-        s.custos("image", "secure-boot", "grub", "--certificate", certificate, "--revocations")
+        s.custos("image", "secure-boot", "grub", "--certificate", certificate, "--revocations", "--yes")
         self.assertTrue(self.boot(Boot(OLD_KERNEL))["accepted"])
         self.assertTrue(self.boot(updated)["accepted"])
         authority = next(e for e in updated.events
@@ -149,7 +149,7 @@ class BootRules(unittest.TestCase):
         authority.data = authority.data[:24] + struct.pack("<Q", len(signature)) + name + signature
         authority.measure(authority.data)
         self.assertTrue(self.boot(updated)["accepted"], "the new certificate vouches for shim")
-        s.custos("image", "secure-boot", "grub", "--off")
+        s.custos("image", "secure-boot", "grub", "--off", "--yes")
         self.assertFalse(self.boot(updated)["accepted"])
 
     def test_a_node_remembers_the_last_use_of_a_version_that_may_retire(self):

@@ -82,7 +82,7 @@ class Joining(unittest.TestCase):
         s.start_host("web-1", managed=False)
         s.wait_state("web-1", "attested")
 
-        told = s.custos_json("host", "remove", "web-1")
+        told = s.custos_json("host", "remove", "web-1", "--yes")
         self.assertEqual((told["stripped"], told["quarantined_in"]), (True, ["demo"]))
         self.assertEqual(self.members(), set())
         self.assertEqual(s.status_of("web-1")["state"], "unconfigured")
@@ -91,15 +91,15 @@ class Joining(unittest.TestCase):
         # It may come again; that it is sound again is for an administrator to say.
         again = s.agent("web-1", "join", self.token(), check=False)
         self.assertEqual(json.loads(again.stdout)["check"], "host-quarantined", again.stderr)
-        s.custos("host", "quarantine", "web-1", "off")
+        s.custos("host", "quarantine", "web-1", "off", "--yes")
         s.agent("web-1", "attest")
-        s.custos("host", "remove", "web-1")
+        s.custos("host", "remove", "web-1", "--yes")
 
     def test_a_host_that_is_away_is_put_in_quarantine(self):
         s = self.stack
         s.agent("web-2", "join", self.token("--uses", "2"))
         s.stop("web-2")
-        told = s.custos_json("host", "remove", "web-2")
+        told = s.custos_json("host", "remove", "web-2", "--yes")
         self.assertEqual((told["stripped"], told["quarantined_in"]), (False, ["demo"]))
         self.assertEqual(self.members() & {"web-2"}, set())
         s.start_host("web-2", managed=False)

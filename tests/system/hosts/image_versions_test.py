@@ -86,7 +86,7 @@ class ImageVersions(unittest.TestCase):
                                (("web-12.8",), "12.8"), (("web-12.9",), "12.9")):
             self.assertEqual(s.custos_json("image", "show", *words)["version"], version, words)
         self.assertIn("image delete web-12.8", self.refused("delete", "web"))
-        self.assertIn("12.9, 12.8", self.refused("delete", "web", "12.7"))
+        self.assertIn("12.9, 12.8", s.custos("image", "delete", "web", "12.7", check=False).stderr)
         self.assertIn("1 host runs web 12.8 (web-1)", self.refused("delete", "web", "12.8"))
         self.assertEqual(self.simulated("--remove", "web-12.8"), 1)
 

@@ -59,7 +59,7 @@ class OddHosts(JoinedSiteTest):
             self.join(host)
             self.reboot(host, kernel, "failed")
         self.assertRegex(self.person(b"no", "host", "approve", "--all").stdout,
-                         r"c \(UNUSUAL.*\s+changed: +kernel 6.1.0-1 -> 6.1.0-3.*"
+                         r"c \(no other host.*\s+changed: +kernel 6.1.0-1 -> 6.1.0-3.*"
                          r"\s+unchanged: .*\s+a, b\s+changed")
         self.assertIn("`custos host approve a`", self.script(
             "host", "approve", "a", "--as-image", "web", "--image-version", "12.8", "--yes", code=1).stderr)

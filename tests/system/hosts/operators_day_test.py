@@ -96,7 +96,7 @@ class OperatorsDay(unittest.TestCase):
                          r"29 attested, 1 REFUSED +custos host list --refused")
         line = self.type("custos host list --refused").splitlines()[1]
         self.assertRegex(line, r"^web-7 +refused +\d+ s +- +\S")
-        self.type("custos host approve web-7")
+        self.type("custos host approve web-7 --yes")
         s.wait_state("web-7", "attested")
 
     def test_3_who_is_away_keeps_nobody_waiting(self):
@@ -125,7 +125,7 @@ class OperatorsDay(unittest.TestCase):
         self.type("custos host quarantine web-9 on")
         wait_for("no node gives web-9 a key", lambda: self.key_of("web-9", "disk").returncode != 0)
         self.assertRegex(self.type("custos host list --quarantined"), r"\nweb-9 +quarantined ")
-        self.type("custos host quarantine web-9 off")
+        self.type("custos host quarantine web-9 off --yes")
         self.stack.wait_state("web-9", "attested")
 
     def test_6_a_new_mainboard(self):
@@ -208,7 +208,7 @@ class OperatorsDay(unittest.TestCase):
         self.stack.custos(*shlex.split(undo)[1:])
 
     def test_6h_a_revoked_key(self):
-        self.type(f"custos key revoke {self.disk_key_id()} --reason stolen")
+        self.type(f"custos key revoke {self.disk_key_id()} --reason stolen --yes")
         for host in ("web-8", "web-10"):
             refused = self.disk_key(host)
             self.assertEqual(refused.returncode, DENIED)
@@ -218,7 +218,7 @@ class OperatorsDay(unittest.TestCase):
         self.assertEqual(self.disk_key("web-8").returncode, 0)
 
     def test_6i_a_mistake_is_undone(self):
-        self.type("custos provider set disk --hosts db-1")
+        self.type("custos provider set disk --hosts db-1 --yes")
         wait_for("web-8 is shut out", lambda: self.disk_key("web-8").returncode == DENIED)
         self.undo_last_change()
         wait_for("web-8 gets its key again", lambda: self.disk_key("web-8").returncode == 0)

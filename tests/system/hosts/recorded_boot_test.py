@@ -72,10 +72,10 @@ class RecordedBoots(unittest.TestCase):
         s = self.stack
         self.assertEqual([host["host"] for host in s.custos_json("host", "approve")], ["web"])
         self.assertIn("refused", s.custos("host", "list", "--refused"))
-        self.assertIn("Approved; web is attested.", s.custos("host", "approve", "web"))
+        self.assertIn("Approved; web is attested.", s.custos("host", "approve", "web", "--yes"))
         self.gets_the_key()
         self.assertEqual(s.custos_json("host", "approve"), [])
-        s.custos("host", "approve", "web", "--withdraw")
+        s.custos("host", "approve", "web", "--withdraw", "--yes")
         done = s.agent("web", *GET_KEY, "--ciphertext", self.ciphertext, check=False)
         self.assertNotEqual(done.returncode, 0)
 

@@ -153,7 +153,7 @@ class Terminal(unittest.TestCase):
         self.assertEqual(self.custos("host approve --all --yes").count("Approved"), 2)
         self.assertRegex(self.custos("host attest --all"), r"\nweb-3 +attested .* 12.8 \+ own boot +6.1.0-2")
         self.reboot("6.1.0-3", "web-2", "web-3")
-        self.assertEqual(self.custos("host approve web-2 web-3").count("Approved"), 2)
+        self.assertEqual(self.custos("host approve web-2 web-3 --yes").count("Approved"), 2)
 
         image = self.folder / "next.json"
         export = f"image export --name web --image-version 12.9 --out {image} --host web-2"
@@ -166,7 +166,7 @@ class Terminal(unittest.TestCase):
         self.custos(export)
         self.custos(f"image import {image}")
         self.custos("cluster remediate")
-        self.custos("host approve web-2 --withdraw")
+        self.custos("host approve web-2 --withdraw --yes")
         wait_for("the new version shows",
                  lambda: re.search(r"\nweb-2 +attested .* web 12.9 +6", self.custos("host attest web-2")))
 

@@ -44,7 +44,7 @@ class UpdateWaves(unittest.TestCase):
         s.custos("image", "export", "--event-log", folder / "first-1" / "event-log.bin", "--name", "web",
                  "--image-version", "1", "--pcrs", "0-9", "--out", folder / "image.json")
         s.custos("image", "import", folder / "image.json")
-        s.custos("image", "updates", "web", "on", "--signer", s.admin / "ca.crt")
+        s.custos("image", "updates", "web", "on", "--signer", s.admin / "ca.crt", "--yes")
         make_native_provider(s, "disk", "--images", "web")
 
     def test_no_host_loses_its_key_and_no_version_is_added(self):
