@@ -2,6 +2,7 @@
 
 #include "cli/declarative/commands.hpp"
 
+#include "actors/coordinator/images/unchecked_images.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/member.hpp"
@@ -16,6 +17,7 @@
 #include "cli/declarative/renamed_hosts.hpp"
 #include "cli/declarative/review.hpp"
 #include "cli/declarative/write.hpp"
+#include "cli/images/image_commands.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/inputs.hpp"
 #include "cluster/config/image_file.hpp"
@@ -39,6 +41,7 @@ struct apply_arguments {
   std::string file;
   plan_options options;
   bool dry_run = false;
+  bool unchecked_kernel = false;
 };
 
 std::string folder_of(const std::string& file) {
@@ -70,6 +73,23 @@ void show_steps(const cli::session& s, bj::array rows) {
   if (s.options().output == "json" && !s.remarks().warnings().empty())
     rows.back().as_object()["warnings"] = bj::value_from(s.remarks().warnings());
   s.show(rows);
+}
+
+/// Fails if a step would let hosts of an image boot any kernel, arguments or initrd.
+result<void> check_planned_images(const plan& all, const configuration& present) {
+  for (const auto& one : all.steps) {
+    if (one.key.kind != part::base_image || one.what == action::remove)
+      continue;
+    const auto stored = present.objects.find(one.key);
+    const auto gap = coordinator::new_coverage_gap(
+        stored == present.objects.end() ? std::nullopt : std::optional(stored->second), one.wanted);
+    if (!gap.empty())
+      return field_error(errc::invalid_argument, "--unchecked-kernel",
+                         "the image " + one.key.name + " " + gap +
+                             ", so a host would get keys with any. Nothing has changed. To accept "
+                             "that, add this option");
+  }
+  return {};
 }
 
 /// Asks once for the whole plan, whose effects have been printed.
@@ -183,6 +203,12 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
   CUSTOS_TRY(const auto all, plan_of(wanted, present, options));
   if (!a.dry_run)
     CUSTOS_CHECK(check_secrets(all, wanted, folder_of(a.file)));
+  if (!a.unchecked_kernel)
+    if (auto checked = check_planned_images(all, present); !checked) {
+      if (!a.dry_run)
+        return checked;
+      s.warn(checked.failure().field + ": " + checked.failure().message);
+    }
   tell(s, all);
   if (a.dry_run)
     for (const auto& line : describe_new_objects(all))
@@ -261,6 +287,7 @@ void add_commands(cli::command_set& commands) {
   c->add_flag("--prune", a.options.prune,
               "Delete objects that the file does not name, in the sections that it has");
   cli::add_yes_flag(c);
+  cli::add_unchecked_kernel_flag(c, a.unchecked_kernel);
   c->add_flag("--set-passwords", a.options.set_passwords,
               "Set passwords of key providers even if they have one");
 

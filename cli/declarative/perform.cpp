@@ -98,6 +98,8 @@ private:
                       cli::segment(step_.key.name);
     if (step_.what == action::remove)
       return call("DELETE", path);
+    if (step_.key.kind == part::base_image) // The whole plan has been checked for this.
+      return call("PUT", path + "?unchecked-kernel=true", whole_document());
     return step_.key.kind == part::key_provider ? provider(path)
                                                 : call("PUT", path, whole_document());
   }

@@ -151,6 +151,7 @@ test("approve a kernel update of several hosts at once", async ({ page, site }) 
   await expect(card(page, "What it runs")).toContainText(/This boot is refused.*Kernel6.1.0-4/);
   const dialog = await begin(page, "Approve anyway");
   await expect(dialog).toContainText("operator has rejected this boot: not planned");
+  await dialog.getByLabel("I expected the unusual boot of web-2: this boot was rejected").check();
   await finish(dialog, "Approve anyway");
   await expect(page.locator("h1 + p")).toContainText("attested");
 });

@@ -191,6 +191,7 @@ constexpr std::string_view all_examples = R"(
 # custos host approve
   custos host approve
   custos host approve db-3 --like
+  custos host approve db-3 --boot 8f14e45fceea167a5a36dedd4bea2543 --yes
   custos host approve web-1 --as-image web --like
 # custos host reject
   custos host reject db-3 --reason "nobody has updated this host"

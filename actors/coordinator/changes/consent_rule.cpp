@@ -5,6 +5,7 @@
 #include "adapters/text/strings.hpp"
 #include "messages/configuration/editable.hpp"
 #include "messages/configuration/member_name.hpp"
+#include "messages/secure_boot_updates.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -254,6 +255,16 @@ void judge_image(effect_list& out, const object_change& change) {
                  (!before.updates || !has_all_of(former_rule.signers, after.updates->signers) ||
                   !has_all_of(former_rule.command_lines, after.updates->command_lines)),
              "lets the hosts of " + image + " boot more updates without an approval");
+  // The withdrawal of firmware lists its settings as parts, which were accepted before.
+  const bool keeps_settings = after.withdrawn_firmware.size() > before.withdrawn_firmware.size();
+  out.add_if(!has_all_of(before.firmware, after.firmware, &firmware_entry::id) ||
+                 (!keeps_settings && !has_all_of(before.parts, after.parts, &image_part::id)),
+             "lets every host of " + image + " boot with more firmware, settings or signers");
+  const auto former = before.allowed_updates ? *before.allowed_updates : secure_boot_updates();
+  out.add_if(after.allowed_updates &&
+                 (!has_all_of(former.certificates, after.allowed_updates->certificates) ||
+                  (after.allowed_updates->revocations && !former.revocations)),
+             "lets the hosts of " + image + " change Secure Boot's databases without an approval");
 }
 
 // ---- key providers

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/changes/image_boots.hpp"
 #include "actors/coordinator/changes/journal.hpp"
+#include "actors/coordinator/images/unchecked_images.hpp"
 #include "actors/coordinator/impact/change_preview.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
 #include "adapters/json/json.hpp"
@@ -9,7 +10,6 @@
 #include "messages/configuration/config_codec.hpp"
 #include "messages/configuration/editable.hpp"
 #include "messages/protocol/cluster_report.hpp"
-#include "messages/protocol/image_coverage.hpp"
 #include "messages/protocol/impact/impact_text.hpp"
 
 #include <algorithm>
@@ -88,28 +88,6 @@ bool needs_prediction(const guarded_change& change, const task_ptr& run) {
            (may_affect_hosts(one.kind, one.before, one.after) &&
             (run || !only_admits(one.kind, one.before, one.after)));
   });
-}
-
-/// Returns what an enforced image does not check, or an empty text if there is no such thing.
-std::string gap_of_image(const maybe_document& document) {
-  if (!document)
-    return "";
-  const auto image = cluster::decode_object<base_image>(*document);
-  const auto covered = protocol::coverage_of_image(image);
-  return !image.audit_only && covered.has("no") ? protocol::gap_in_words(covered) : "";
-}
-
-/// Fails if an unconfirmed change lets hosts boot any kernel, arguments or initrd.
-result<void> check_coverage(const task_ptr& run, const object_changes& changes) {
-  for (const auto& one : changes) {
-    const auto gap = one.kind == object_kind::base_image ? gap_of_image(one.after) : "";
-    if (gap.empty() || gap == gap_of_image(one.before))
-      continue;
-    std::vector<std::string> effect(1, "The image " + one.name + " ");
-    effect.front().append(gap).append(", so a host would get keys with any");
-    CUSTOS_CHECK(check_consent(run, std::move(effect)));
-  }
-  return {};
 }
 
 /// Adds the nodes' prediction, unless they find the change invalid.
@@ -230,8 +208,9 @@ async<> run_guarded(const cluster_nodes& nodes, protocol::config_writes writes, 
       CUSTOS_CO_TRY(auto lost, co_await approvals_lost_with(nodes, one.name));
       std::ranges::move(lost, std::back_inserter(change.consequences));
     }
-  if (run && run->change().consent != "no")
-    CUSTOS_CO_CHECK(check_coverage(run, change.objects));
+  for (const auto& one : change.objects)
+    if (run && one.kind == object_kind::base_image)
+      CUSTOS_CO_CHECK(check_image_coverage(run->change(), one.name, one.before, one.after));
   judged_change judged;
   if (is_predictable)
     judged = co_await judge_change(nodes, run, change);

@@ -6,6 +6,7 @@
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/register/entry_access.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/attestation/proven_claims.hpp"
 
 #include <set>
 
@@ -45,7 +46,7 @@ token_facts with_new_identity(token_facts token, const config_snapshot& config) 
 }
 
 /// Returns the token that a simulated attestation would give.
-std::optional<token_facts> simulated_token(token_facts token,
+std::optional<token_facts> simulated_token(token_facts token, const host_record& host,
                                            const std::optional<protocol::reappraisal>& verdict,
                                            const config_snapshot& config) {
   const auto found = config.base_images.find(verdict ? verdict->image.value_or("") : "");
@@ -55,7 +56,10 @@ std::optional<token_facts> simulated_token(token_facts token,
   const bool measures_nothing = token.image == image.name && !token.ima_entries;
   token.image = image.name;
   token.image_version = image.version;
-  token.secure_boot = image.secure_boot ? std::optional(image.secure_boot->enabled) : std::nullopt;
+  if (image.secure_boot)
+    token.secure_boot = image.secure_boot->enabled;
+  else if (host.last.boot && !host.last.boot->facts.empty())
+    token.secure_boot = attestation::proven_secure_boot(host.last.boot.get());
   token.ima_entries =
       image.ima && !measures_nothing ? std::optional<std::uint64_t>(0) : std::nullopt;
   return token;
@@ -190,15 +194,16 @@ change_judge::tokens_of(const host_record& host, const token_facts& last,
     const bool is_same = next.host == last.host && next.ek_spki_sha256 == last.ek_spki_sha256;
     const bool is_new_appraisal =
         changes_appraisal_ && !will_be_barred && !is_current(checked_after_, next, after_);
-    auto after = simulated_token(std::move(next), is_same ? simulated->after : simulated->before,
-                                 *after_.config);
+    auto after = simulated_token(std::move(next), host,
+                                 is_same ? simulated->after : simulated->before, *after_.config);
     // Only a listed key passes without the path that its token has.
     if (is_new_appraisal && after && after->basis && has_rule_about_tpms(*after_.config) &&
         attestation::path_recheck(*after_.trust)
             .doubt(after->basis->tpm, after_.config->settings, last.issued, last.issued))
       after->basis->tpm.anchor.clear();
     out.effect.is_estimate = is_new_appraisal && after && after->ima_entries;
-    return {was_barred ? std::nullopt : simulated_token(last, simulated->before, *before_.config),
+    return {was_barred ? std::nullopt
+                       : simulated_token(last, host, simulated->before, *before_.config),
             will_be_barred ? std::nullopt : std::move(after)};
   }
   const bool had = !was_barred && stands(last, before_);
