@@ -7,15 +7,20 @@
 #include "cli/cluster/credentials.hpp"
 #include "cli/commands.hpp"
 #include "cli/coordinator/key_list_commands.hpp"
+#include "cli/coordinator/named_role.hpp"
 #include "cli/coordinator/outliving_access.hpp"
 #include "cli/earlier/missing_routes.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/warn.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/program/certificate_file.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
+#include <filesystem>
 
 namespace custos::cli {
 
@@ -25,11 +30,44 @@ namespace {
 
 struct admin_arguments {
   std::string name;
+  std::string role;
   bool read_only = false;
   std::string out_dir = ".";
-  bool yes = false;
+  bool is_forced = false;
   std::string key;
 };
+
+bj::object shown_credentials(const admin_arguments& a, const std::string& role,
+                             const std::string& expires, bool is_accepted_by_coordinator) {
+  return {{"name", a.name},
+          {"role", role},
+          {"certificate", a.out_dir + "/" + a.name + ".crt"},
+          {"private_key", a.out_dir + "/" + a.name + ".key"},
+          {"certificate_expires", expires},
+          {"accepted_by_coordinator", is_accepted_by_coordinator}};
+}
+
+/// Returns the credentials in the folder if they work and have this role, and otherwise nothing.
+result<bj::object> existing_credentials(session& s, const admin_arguments& a,
+                                        const std::string& role) {
+  const auto stem = a.out_dir + "/" + a.name;
+  const auto pem = runtime::read_certificate_file(stem + ".crt");
+  std::error_code unreadable;
+  if (!pem || !std::filesystem::exists(stem + ".key", unreadable))
+    return bj::object();
+  const auto certificate = crypto::certificate_from_pem(as_bytes(*pem));
+  CUSTOS_TRY(const auto person, listed_person(s, a.name));
+  const auto is_this_key = [&certificate](const bj::value& key) {
+    return text_in(key, "id") == protocol::key_id_of(*certificate) &&
+           !json::is_true(json::object_in(key), "has_lapsed");
+  };
+  if (!certificate || json::text_of(person, "role") != role ||
+      std::ranges::none_of(json::array_of(person, "keys"), is_this_key))
+    return bj::object();
+  s.say(a.name + " has this role and these files already.");
+  return shown_credentials(a, role, timestamp(certificate->not_after()),
+                           json::text_of(person, "role_at_coordinator") == role);
+}
 
 result<bj::object> add_admin(session& s, const admin_arguments& a) {
   CUSTOS_CHECK(s.without_task());
@@ -37,32 +75,33 @@ result<bj::object> add_admin(session& s, const admin_arguments& a) {
     return field_error(errc::invalid_argument, "NAME",
                        "expected 1-128 characters of A-Z a-z 0-9 . _ -, the first a letter or "
                        "digit");
+  CUSTOS_TRY(const auto role, role_for_name(s, a.name, a.read_only ? "auditor" : a.role));
+  CUSTOS_TRY(auto existing, existing_credentials(s, a, role));
+  if (!existing.empty())
+    return existing;
   CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
   CUSTOS_TRY(const auto key, crypto::generate_p256());
   crypto::certificate_request request;
   request.common_name = a.name;
   CUSTOS_TRY(const auto csr, crypto::make_csr_pem(request, key));
-  const std::string role = a.read_only ? "auditor" : "administrator";
   CUSTOS_TRY(const auto made, s.ask("POST", with_cluster(s, administrators_path),
                                     bj::object{{"name", a.name}, {"role", role}, {"csr", csr}}));
   const auto* const unexpected = "the coordinator answered without a certificate";
   CUSTOS_TRY(const auto pem, needed_text(made, "certificate", unexpected));
   CUSTOS_TRY(const auto ends, needed_text(made, "certificate_expires", unexpected));
-  CUSTOS_CHECK(write_credentials(a.out_dir, a.name, pem, cluster::private_key_pem(key)));
+  auto written = write_credentials(a.out_dir, a.name, pem, cluster::private_key_pem(key));
+  if (!written)
+    written.failure().message += ". The site has added " + a.name +
+                                 " with a key that is lost now, so run `custos admin remove " +
+                                 a.name + "` before you repeat this";
+  CUSTOS_CHECK(written);
   const auto* const accepted = member_of(made, "accepted_by_coordinator");
   const bool everywhere = accepted != nullptr && *accepted == bj::value(true);
-  s.say(a.name + (a.read_only ? " is an auditor and may read everything except secrets."
-                              : " is an administrator and may change everything. An auditor, "
-                                "made with --read-only, may only read."));
+  s.say(a.name + " is an " + role + ".");
   if (!everywhere)
     warn("Only the nodes accept this certificate. The coordinator does not, because its "
          "--client-ca is not the CA of this cluster.");
-  return bj::object{{"name", a.name},
-                    {"role", role},
-                    {"certificate", a.out_dir + "/" + a.name + ".crt"},
-                    {"private_key", a.out_dir + "/" + a.name + ".key"},
-                    {"certificate_expires", ends},
-                    {"accepted_by_coordinator", everywhere}};
+  return shown_credentials(a, role, ends, everywhere);
 }
 
 /// Who accepts the certificate, in a word or two.
@@ -198,7 +237,8 @@ result<bj::value> remove_admin(session& s, const admin_arguments& a) {
         "no login can have the name " + a.name +
             ". Remove people of the sign-in provider there, and run `custos sign-in log-out`");
   const auto path = std::string(administrators_path) + "/" + segment(a.name) +
-                    (a.key.empty() ? "" : "/keys/" + segment(a.key)) + (a.yes ? "?force=true" : "");
+                    (a.key.empty() ? "" : "/keys/" + segment(a.key)) +
+                    (a.is_forced ? "?force=true" : "");
   if (s.options().as_task && a.key.empty())
     return s.ask("DELETE", with_cluster(s, path));
   CUSTOS_CHECK(s.without_task());
@@ -222,11 +262,12 @@ void add_admin_commands(command_set& commands) {
       "admin",
       "Administrators and auditors, who call the coordinator and the nodes with a certificate");
   const auto [add, a] = commands.command(
-      group, "add", "Create a certificate for an administrator, or with --read-only an auditor",
+      group, "add", "Create a certificate and a key in files, for a person or a program",
       add_admin);
   add->add_option("NAME", a.name, "Name, such as ann; the common name of the certificate")
       ->required();
-  add->add_flag("--read-only", a.read_only, "Auditor: may read everything except secrets");
+  auto* const role = add_role_option(add, a.role);
+  add->add_flag("--read-only", a.read_only, "The same as --role auditor")->excludes(role);
   add_folder(add, "--out-dir", a.out_dir, "Folder for NAME.crt and NAME.key")
       ->capture_default_str();
 
@@ -242,9 +283,9 @@ void add_admin_commands(command_set& commands) {
       ->type_name("ID")
       ->check(CLI::Validator(
           [](const std::string& id) { return id.empty() ? "expected an id" : ""; }, ""));
-  remove->add_flag(
-      "--yes", r.yes,
-      "Proceed even if this is you or the last administrator, or if the nodes do not respond");
+  remove->add_flag("--force", r.is_forced,
+                   "Proceed even if this is you, your own key or the last administrator");
+  add_yes_flag(remove);
   add_key_list_commands(commands, group);
 }
 

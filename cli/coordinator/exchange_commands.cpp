@@ -3,6 +3,7 @@
 
 #include "adapters/files/output_file.hpp"
 #include "adapters/process/output.hpp"
+#include "cli/confirm.hpp"
 #include "cli/coordinator/consumer_principals.hpp"
 #include "cli/hosts/service_registry.hpp"
 #include "cli/inputs.hpp"
@@ -88,6 +89,13 @@ public:
     differing_ += outcome == "differs" ? 1 : 0;
     rows_.push_back(std::move(row));
   }
+  /// Shows what has been done before a step failed.
+  template <class T>
+  result<T> show_on_failure(session& s, result<T> step) const {
+    if (!step && !rows_.empty())
+      s.show(rows_);
+    return step;
+  }
   /// Shows it; an error if something was left as it is.
   result<void> finish(session& s) const {
     s.show(rows_);
@@ -136,14 +144,15 @@ result<void> import_services(session& s, const exchange_arguments& a) {
         return address_of(p.entry) == address_of(entry);
       });
       if (found == present.end()) {
-        CUSTOS_TRY(row["service"], ensure_service(s, kind, entry));
+        CUSTOS_TRY(row["service"], report.show_on_failure(s, ensure_service(s, kind, entry)));
         report.add(std::move(row), "registered", {});
         continue;
       }
       row["service"] = found->id;
       const auto differs = differences(found->entry, entry);
       if (!differs.empty() && a.replace) {
-        CUSTOS_TRY(row["service"], replace_service(s, kind, found->id, entry));
+        CUSTOS_TRY(row["service"],
+                   report.show_on_failure(s, replace_service(s, kind, found->id, entry)));
         report.add(std::move(row), "replaced", differs);
       } else {
         report.add(std::move(row), differs.empty() ? "unchanged" : "differs", differs);
@@ -192,8 +201,18 @@ result<void> import_principal(session& s, const exchange_arguments& a) {
     report.add(std::move(row), differs.empty() ? "unchanged" : "differs", differs);
     return report.finish(s);
   }
+  if (!std::ranges::all_of(found->content.chains, [&wanted](const auto& chain) {
+        return std::ranges::contains(wanted.chains, chain);
+      }))
+    CUSTOS_CHECK(require_consent(s, "The current key of " + wanted.issuer + " stops working."));
+  // vCenter's API cannot replace a principal in one step.
   CUSTOS_CHECK(delete_principal(s, cluster, found->id));
-  CUSTOS_TRY(row["id"], create_principal(s, cluster, wanted));
+  auto id = create_principal(s, cluster, wanted);
+  if (!id)
+    id.failure().message += create_principal(s, cluster, found->content)
+                                ? ". The former principal was put back"
+                                : ". The former principal is deleted, so repeat the import";
+  CUSTOS_TRY(row["id"], std::move(id));
   report.add(std::move(row), "replaced", differs);
   return report.finish(s);
 }

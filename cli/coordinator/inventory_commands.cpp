@@ -1,10 +1,13 @@
 // custos inventory, services, task: which clusters, nodes and hosts there are, and which services
 // the hosts use.
 
+#include "adapters/crypto/x509.hpp"
 #include "adapters/json/member.hpp"
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/commands.hpp"
+#include "cli/deletion.hpp"
 #include "cli/hosts/service_registry.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/trust/trust_files.hpp"
 #include "messages/protocol/inventory_lists.hpp"
@@ -34,7 +37,18 @@ result<bj::object> list_clusters(session& s) {
   return out;
 }
 
+/// Returns the answer that adding it has had. With --task there is none, because no task begins.
+bj::value already_in_inventory(const session& s, const std::string& id) {
+  s.say(id + " is in the inventory already.");
+  return s.options().as_task ? bj::value() : bj::value(id);
+}
+
 result<bj::value> add_cluster(session& s, const protocol::inventory_cluster& cluster) {
+  CUSTOS_TRY(const auto known, s.ask("GET", clusters_path));
+  if (known.is_array() && std::ranges::any_of(known.get_array(), [&cluster](const bj::value& one) {
+        return text_in(one, "id") == cluster.id && text_in(one, "type") == cluster.type;
+      }))
+    return already_in_inventory(s, cluster.id);
   return s.ask("POST", clusters_path, protocol::encode(cluster));
 }
 
@@ -46,14 +60,35 @@ struct member_of_cluster {
   }
 };
 
+bool are_same_certificates(const std::string& one, const std::string& other) {
+  const auto first = crypto::certificates_from_pem(as_bytes(one));
+  const auto second = crypto::certificates_from_pem(as_bytes(other));
+  const auto pem_of = [](const crypto::certificate& certificate) { return certificate.pem(); };
+  return first && second && std::ranges::equal(*first, *second, {}, pem_of, pem_of);
+}
+
+result<bool> is_member_already(session& s, const member_of_cluster& a, const std::string& pem) {
+  CUSTOS_TRY(const auto known,
+             s.ask("GET", clusters_path + "/" + segment(a.cluster) + "/configuration/members"));
+  return known.is_array() && std::ranges::any_of(known.get_array(), [&](const bj::value& one) {
+           const auto& place = json::object_of(json::object_in(one), "object");
+           return text_in(one, "name") == a.id && json::text_of(place, "url") == a.url &&
+                  are_same_certificates(json::text_of(place, "certificate"), pem);
+         });
+}
+
 result<bj::value> add_member(session& s, const member_of_cluster& a) {
   CUSTOS_TRY(const auto pem, runtime::read_certificate_file(a.certificate));
+  CUSTOS_TRY(const bool is_member, is_member_already(s, a, pem));
+  if (is_member)
+    return already_in_inventory(s, a.id);
   return s.ask("POST", a.members_path(),
                protocol::encode(protocol::inventory_member{a.id, a.url, pem}));
 }
 
 result<bj::value> remove_member(session& s, const member_of_cluster& a) {
-  return s.ask("DELETE", a.members_path() + "/" + segment(a.id));
+  return delete_if_there(s, a.members_path() + "/" + segment(a.id),
+                         "member " + a.id + " in " + a.cluster);
 }
 
 void add_inventory_group(command_set& commands) {
@@ -76,6 +111,7 @@ void add_inventory_group(command_set& commands) {
     c->add_option("cluster", which->cluster, "The cluster")->required();
     c->add_option("id", which->id, "Id of the node or host")->required();
   }
+  add_yes_flag(remove);
   add->add_option("--url", m.url,
                   "https://host:port, or outbound for a host that connects to the coordinator")
       ->required();
@@ -101,11 +137,12 @@ CLI::Option* add_kind(CLI::App* c, service_arguments& a) {
 
 result<bj::array> register_services(session& s, const service_arguments& a) {
   CUSTOS_TRY(const auto chain, read_certificates(a.ca));
+  for (const auto& address : a.addresses)
+    if (const auto entry = entry_at(address); !entry)
+      return field_error(errc::invalid_argument, "--address", entry.failure().message);
   bj::array out;
   for (const auto& address : a.addresses) {
     auto entry = entry_at(address);
-    if (!entry)
-      return field_error(errc::invalid_argument, "--address", entry.failure().message);
     for (const auto& one : chain)
       entry->trusted_ca.push_back(one.pem());
     entry->group = a.group;
@@ -113,8 +150,11 @@ result<bj::array> register_services(session& s, const service_arguments& a) {
     for (const auto kind : service_kinds) {
       if (std::find(a.kinds.begin(), a.kinds.end(), to_string(kind)) == a.kinds.end())
         continue;
-      CUSTOS_TRY(const auto id, register_service(s, kind, *entry));
-      out.push_back(bj::object{{"kind", to_string(kind)}, {"address", address}, {"service", id}});
+      const auto id = ensure_service(s, kind, *entry);
+      if (!id && !out.empty())
+        s.show(out); // These are registered although the command fails.
+      CUSTOS_CHECK(id);
+      out.push_back(bj::object{{"kind", to_string(kind)}, {"address", address}, {"service", *id}});
     }
   }
   return out;
@@ -189,7 +229,12 @@ result<bj::array> list_services(session& s) {
 }
 
 result<bj::value> forget_registered(session& s, const service_arguments& a) {
-  return s.ask("DELETE", infrastructure_path + a.kinds.front() + "/services/" + segment(a.service));
+  auto answer =
+      s.ask("DELETE", infrastructure_path + a.kinds.front() + "/services/" + segment(a.service));
+  if (answer || answer.failure().code != errc::not_found)
+    return answer;
+  s.warn("there is no " + a.kinds.front() + " service " + a.service + ", so nothing has changed");
+  return bj::value();
 }
 
 void add_services_group(command_set& commands) {

@@ -66,8 +66,10 @@ result<bj::value> close_key_list(session& s) {
     s.warn("no key of " + text::joined(keyless) +
            " has been used since the upgrade, so they need a new login from `custos admin token`");
   warn_of_keys_without_server(s, people, "stays an administrator");
-  if (!rows_of_accepted_keys(people).empty())
+  if (!rows_of_accepted_keys(people).empty()) {
     CUSTOS_CHECK(require_consent(s, closing_question(people)));
+    s.remarks().has_consent = true;
+  }
   CUSTOS_TRY(auto closed, change_key_policy(s, {.closed = true}));
   s.say("The list is closed. Only the keys in `custos admin list --keys` get in.");
   return is_for_people(s) ? bj::value() : closed;
@@ -77,38 +79,7 @@ struct key_policy_arguments {
   std::optional<std::uint32_t> lapse_days;
   std::string second_factor;
   bool opens = false;
-  bool yes = false;
 };
-
-/// Asks before keys lapse at once, and before lapsed keys work again. With 0 days, none lapses.
-result<void> confirm_lapses(session& s, std::int64_t days) {
-  CUSTOS_TRY(const auto all, s.ask("GET", with_cluster(s, administrators_path)));
-  const auto oldest =
-      days == 0 ? std::string() : timestamp(runtime::system_clock_source()() - days * 24 * 3600);
-  std::vector<std::string> lapsing;
-  std::vector<std::string> returning;
-  for (const auto& one : all.is_array() ? all.get_array() : bj::array()) {
-    const auto owner = json::text_of(json::object_in(one), "name");
-    for (const auto& item : json::array_of(json::object_in(one), "keys")) {
-      const auto& key = json::object_in(item);
-      const bool will_lapse =
-          owner != protocol::coordinator_owner &&
-          std::max(json::text_of(key, "since"), json::text_of(key, "last_used")) < oldest;
-      if (will_lapse != json::is_true(key, "has_lapsed"))
-        (will_lapse ? lapsing : returning)
-            .push_back(owner + " " + json::text_of(key_columns(key), "key"));
-    }
-  }
-  if (!returning.empty()) {
-    s.warn("these keys have lapsed, and work again now: " + text::joined(returning) +
-           ". End one with `custos admin remove NAME --key-id KEY`");
-    CUSTOS_CHECK(require_consent(s, "Anyone who has one of them then gets in."));
-  }
-  if (lapsing.empty())
-    return {};
-  s.warn("these keys lapse now: " + text::joined(lapsing));
-  return require_consent(s, "Their owners then need a new login.");
-}
 
 result<bj::value> show_or_set_key_policy(session& s, const key_policy_arguments& a) {
   protocol::key_policy_change change;
@@ -119,13 +90,15 @@ result<bj::value> show_or_set_key_policy(session& s, const key_policy_arguments&
     change.requires_code = a.second_factor == "on";
   if (protocol::encode(change).empty())
     return s.ask("GET", with_cluster(s, key_policy_path));
-  if (a.lapse_days)
-    CUSTOS_CHECK(confirm_lapses(s, *a.lapse_days));
   if (change.requires_code.value_or(false)) {
     CUSTOS_TRY(const auto all, s.ask("GET", with_cluster(s, administrators_path)));
     warn_of_keys_without_server(s, all.is_array() ? all.get_array() : bj::array(), "needs no code");
   }
   CUSTOS_TRY(auto policy, change_key_policy(s, change));
+  for (const auto& warning : json::texts_of(json::object_in(policy), "warnings"))
+    s.warn(warning);
+  if (policy.is_object())
+    policy.get_object().erase("warnings");
   if (change.requires_code.value_or(false))
     s.say("Run `custos admin unlock CODE` before backups and changes of access. Administrators "
           "without a second factor need a new login first.");
@@ -190,8 +163,8 @@ void add_key_list_commands(command_set& commands, CLI::App* group) {
              "Whether backups, invitations, certificates and other changes of access need `custos "
              "admin unlock`");
   policy->add_flag("--open-list", a.opens,
-                   "Open the list again, so that it collects any key that is not withdrawn");
-  policy->add_flag("--yes", a.yes, "Do not ask for confirmation");
+                   "Open the list for 30 days, in which it collects any key that is not withdrawn");
+  add_yes_flag(policy);
 
   const auto [unlock, code] = commands.command(
       group, "unlock", "Allow backups and changes of access with your key for 15 minutes",

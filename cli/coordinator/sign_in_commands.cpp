@@ -5,6 +5,7 @@
 #include "adapters/process/password_input.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "runtime/program/certificate_file.hpp"
 
@@ -75,7 +76,12 @@ result<bj::value> set_sign_in(session& s, const sign_in_arguments& a) {
 }
 
 result<bj::value> remove_sign_in(session& s) {
-  CUSTOS_CHECK(s.ask("DELETE", std::string(protocol::sign_in_path)));
+  const auto removed = s.ask("DELETE", std::string(protocol::sign_in_path));
+  if (!removed && removed.failure().code == errc::not_found) {
+    s.say("The site has no sign-in provider.");
+    return bj::value();
+  }
+  CUSTOS_CHECK(removed);
   s.say("The provider's people are logged out. Invitations that were accepted stay valid, and "
         "`custos admin list` shows them.");
   return bj::value();
@@ -117,9 +123,12 @@ void add_sign_in_commands(command_set& commands) {
       ->allow_extra_args(false);
   commands.command(group, "show", "Show the provider, its groups, and who is signed in",
                    show_sign_in);
-  commands.command(group, "log-out", "End the sessions and tokens of all its people now",
-                   log_out_provider_people);
-  commands.command(group, "remove", "Stop signing people in through the provider", remove_sign_in);
+  add_yes_flag(set);
+  add_yes_flag(commands.command(group, "log-out",
+                                "End the sessions and tokens of all its people now",
+                                log_out_provider_people));
+  add_yes_flag(commands.command(group, "remove", "Stop signing people in through the provider",
+                                remove_sign_in));
 }
 
 } // namespace custos::cli

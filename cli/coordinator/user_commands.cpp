@@ -6,6 +6,8 @@
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/coordinator/outliving_access.hpp"
+#include "cli/deletion.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/known_names.hpp"
 
 #include <boost/json.hpp>
@@ -102,6 +104,10 @@ result<void> set_role(session& s, const role_arguments& a) {
   return {};
 }
 
+result<bj::value> remove_role(session& s, const std::string& name) {
+  return delete_if_there(s, roles_path + "/" + segment(name), "role " + name);
+}
+
 void add_role_commands(command_set& commands) {
   auto* const group =
       commands.group("role", "Roles: sets of privileges for users of the coordinator");
@@ -114,12 +120,14 @@ void add_role_commands(command_set& commands) {
   set->add_option("--privileges", a.privileges, "Privileges, named as in `custos role list`")
       ->delimiter(',')
       ->required();
-  add_single(commands, group, "remove", "Delete a role that no user has",
-             {"DELETE", fixed(roles_path), "Its name"});
+  add_yes_flag(set);
+  const auto [remove, name] =
+      commands.command(group, "remove", "Delete a role that no user has", remove_role);
+  remove->add_option("name", name, "Its name")->required();
 }
 
 result<bj::value> remove_user(session& s, const std::string& name) {
-  CUSTOS_TRY(auto answer, s.ask("DELETE", std::string(users_path) + "/" + segment(name)));
+  CUSTOS_TRY(auto answer, delete_if_there(s, users_path + "/" + segment(name), "user " + name));
   const auto remaining =
       s.options().as_task ? std::vector<std::string>() : outliving_access_and_keys(s, name);
   if (!remaining.empty())
@@ -160,6 +168,8 @@ void add_user_commands(command_set& commands) {
   const auto [remove, name] =
       commands.command(group, "remove", "Delete a user; ends the user's sessions", remove_user);
   remove->add_option("name", name, "Its name")->required();
+  for (auto* const one : {password, roles, remove})
+    add_yes_flag(one);
   add_role_commands(commands);
 }
 

@@ -7,18 +7,23 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
+#include "cli/confirm.hpp"
+#include "cli/coordinator/named_role.hpp"
+#include "cli/deletion.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/context.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
-#include "cli/warn.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/protocol/contract_error.hpp"
 #include "messages/protocol/join_token.hpp"
+#include "messages/protocol/key_list.hpp"
 #include "messages/protocol/token_requests.hpp"
 #include "runtime/usage/durations.hpp"
 
 #include <boost/json.hpp>
+#include <optional>
 
 namespace custos::cli {
 
@@ -76,6 +81,30 @@ struct login_arguments {
   bool lists = false;
 };
 
+/// This file of a stored login has the id of the token that has made it.
+constexpr const char* token_id_file = "token-id";
+constexpr std::size_t token_id_digits = 16;
+
+/// Returns the stored login if it works, and if the same command has made it.
+std::optional<bj::object> repeated_login(session& s, const std::filesystem::path& folder,
+                                         const login_arguments& a,
+                                         const protocol::join_token& token) {
+  const auto id = files::read_text_file(folder / token_id_file, token_id_digits);
+  if (!a.is_local && (!id || *id != protocol::join_token_id(token.secret.reveal_secret())))
+    return std::nullopt;
+  global_options stored;
+  stored.timeout_s = s.options().timeout_s;
+  apply_context(folder, stored);
+  const auto caller = session(stored).ask("GET", std::string("/api/custos/v1/caller"));
+  const auto name = caller ? text_in(*caller, "name").value_or("") : "";
+  if (!caller || (a.is_local && !name.starts_with(protocol::root_login_prefix)))
+    return std::nullopt;
+  return bj::object{{"administrator", name},
+                    {"coordinator", stored.coordinator},
+                    {"stored_in", folder.string()},
+                    {"role", text_in(*caller, "role").value_or("")}};
+}
+
 result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
   if (a.is_local != a.token.empty())
     return field_error(
@@ -87,16 +116,23 @@ result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
   }
   CUSTOS_TRY(const auto folder, context_folder());
   std::error_code unreadable;
-  if (std::filesystem::exists(folder, unreadable))
+  if (std::filesystem::exists(folder, unreadable)) {
+    if (auto same = repeated_login(s, folder, a, token))
+      return *std::move(same);
     return field_error(
         errc::already_exists, folder,
         std::string(
             "a login is stored already, and its key is never overwritten. Move this folder away") +
             (a.is_local ? "" : ", or add --site NAME to keep both"));
+  }
   // The folder is made first, so that a full disk does not waste the token.
   files::temporary_folder unfinished;
   if (files::make_folders(folder.parent_path()) || !unfinished.make(folder.string() + "."))
     return field_error(errc::storage_failure, folder, "the folder cannot be created");
+  if (!a.is_local)
+    CUSTOS_CHECK(files::write_file(unfinished.path() / token_id_file,
+                                   as_bytes(protocol::join_token_id(token.secret.reveal_secret())),
+                                   0600));
   CUSTOS_TRY(const auto key, crypto::generate_p256());
   CUSTOS_TRY(const auto csr, crypto::make_csr_pem({}, key));
   CUSTOS_TRY(const auto answer, a.is_local ? request_local_login(s, csr, a.passphrase_file)
@@ -139,7 +175,7 @@ result<bj::value> log_in_or_list(session& s, const login_arguments& a) {
 
 struct login_token_arguments {
   std::string name;
-  std::string role; ///< Scripts of earlier releases leave it out, for an administrator.
+  std::string role;
   std::uint32_t life_s = 3600;
   bool is_link = false;
 };
@@ -149,29 +185,30 @@ result<bj::value> create_login_token(session& s, const login_token_arguments& a)
   if (!s.options().cluster.empty())
     path += "?cluster=" + segment(s.options().cluster);
   CUSTOS_TRY(const auto url, s.coordinator());
-  protocol::login_token_request body{a.name, url, a.life_s};
-  if (!a.role.empty() &&
-      a.role != "administrator") // Coordinators of earlier releases refuse this member.
-    body.role = a.role;
+  CUSTOS_TRY(const auto role, role_for_name(s, a.name, a.role));
+  const protocol::login_token_request body{a.name, url, a.life_s, role};
   CUSTOS_TRY(const auto answer, s.ask("POST", path, protocol::encode(body)));
   for (const auto& warning : json::texts_of(json::object_in(answer), "warnings"))
     s.warn(warning);
   CUSTOS_TRY(const auto token, needed_text(answer, "token", "the coordinator sent no token"));
-  if (a.role.empty())
-    warn("without --role, " + a.name +
-         " becomes an administrator, who may do everything. If you meant less, run `custos "
-         "join-token revoke " +
-         text_in(answer, "id").value_or("") + "`, and add --role operator or --role auditor");
   if (a.is_link)
     return bj::value(runtime::invitation_link(url, token));
   if (is_for_people(s))
-    s.say("Send " + a.name + " this link, which makes them an " +
-          (a.role.empty() ? "administrator" : a.role) + " in a browser:\n\n  " +
+    s.say("Send " + a.name + " this link, which makes them an " + role + " in a browser:\n\n  " +
           runtime::invitation_link(url, token) +
           "\n\nFor the command line, they run `custos login` with this token instead. Only one of "
           "the two works, and only for " +
           runtime::usage::exact_duration(a.life_s) + ".");
   return bj::value(shown_token(s, runtime::token_use::login, token));
+}
+
+result<bj::value> revoke_join_token(session& s, const std::string& id) {
+  const auto path = "/api/custos/v1/join-tokens/" + segment(id);
+  // Without this privilege, the coordinator does not look among the tokens for nodes.
+  if (!text::is_lower_hex(id, token_id_digits) ||
+      lacks_privilege(s, "TrustedAdmin.ManageTrustedHosts"))
+    return s.ask("DELETE", path);
+  return delete_if_there(s, path, "valid token with the id " + id);
 }
 
 } // namespace
@@ -197,10 +234,13 @@ void add_login_commands(command_set& commands) {
                     "the address in the token");
   login->add_flag("--list", given.lists, "List the sites for which a login is stored")
       ->excludes("token");
-  login->add_flag("--local", given.is_local,
-                  "Log in without a token, as root on a server that runs a coordinator");
+  login
+      ->add_flag("--local", given.is_local,
+                 "Log in without a token, as root on a server that runs a coordinator")
+      ->excludes("--list");
   add_file(login, "--node-key-passphrase-file", given.passphrase_file,
-           "With --local: file with the passphrase that protects the coordinator's keys");
+           "With --local: file with the passphrase that protects the coordinator's keys")
+      ->needs("--local");
 
   auto* const admin = commands.group(
       "admin",
@@ -209,9 +249,7 @@ void add_login_commands(command_set& commands) {
       admin, "token", "Invite a colleague, with a link for a browser or a token for `custos login`",
       create_login_token);
   create->add_option("NAME", a.name, "Name of the colleague")->required();
-  add_choice(create, "--role", a.role, {"administrator", "operator", "auditor"},
-             "An auditor reads everything except secrets. An operator also approves boots and "
-             "quarantines hosts. An administrator, the default, may do everything");
+  add_role_option(create, a.role);
   add_number(create, "--life-seconds", a.life_s, 60, 7 * 24 * 3600, "Lifetime of the token");
   create->add_flag("--link", a.is_link, "Print only the link, also in a script");
 
@@ -219,9 +257,12 @@ void add_login_commands(command_set& commands) {
   auto* const group = commands.group(
       "join-token", "Tokens for `custos join`, `custos-host join` and `custos login`");
   add_shown(commands, group, "list", "List the tokens that have not expired", path);
-  add_single(commands, group, "revoke",
-             "Revoke a token; hosts and administrators that have used it keep their access",
-             {"DELETE", path, "Its id, as `custos join-token list` shows it", "", "id"});
+  const auto [revoke, id] = commands.command(
+      group, "revoke",
+      "Revoke a token; hosts and administrators that have used it keep their access",
+      revoke_join_token);
+  revoke->add_option("id", id, "Its id, as `custos join-token list` shows it")->required();
+  add_yes_flag(revoke);
 }
 
 } // namespace custos::cli

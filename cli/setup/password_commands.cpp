@@ -6,6 +6,7 @@
 #include "adapters/process/password_input.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "messages/clock.hpp"
@@ -148,6 +149,8 @@ void add_password_commands(command_set& commands) {
                        "Show or set whether every login with a password needs a second factor",
                        require_second_factor);
   policy->add_option("state", state, "The new setting")->check(CLI::IsMember({"on", "off"}));
+  for (auto* const one : {own, factor, policy})
+    add_yes_flag(one);
 }
 
 } // namespace custos::cli

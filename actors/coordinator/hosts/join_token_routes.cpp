@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/fan_out/answered_document.hpp"
 #include "actors/coordinator/people/administrator_routes.hpp"
@@ -10,8 +11,10 @@
 #include "adapters/json/json.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/join_token.hpp"
 #include "messages/protocol/token_answers.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::coordinator {
@@ -39,6 +42,7 @@ result<host_token_request> read_host_token_request(std::string_view body) {
   CUSTOS_TRY(auto o, json::parse_object(body, login_body_bytes_max));
   host_token_request out;
   CUSTOS_TRY(out.url, o.string("url", url_bytes_max));
+  CUSTOS_CHECK(protocol::check_join_url(out.url));
   CUSTOS_TRY(const auto life, o.optional_integer("life_s", 0, INT64_MAX));
   CUSTOS_TRY(const auto uses, o.optional_integer("uses", 0, INT64_MAX));
   CUSTOS_TRY(const auto group, o.optional_string("host_group", name_bytes_max));
@@ -100,17 +104,20 @@ struct login_token_request {
   token_limits limits;
 };
 
-result<login_token_request> read_login_token_request(std::string_view body) {
+result<login_token_request> read_login_token_request(const rooms& in, std::string_view body) {
   CUSTOS_TRY(auto o, json::parse_object(body, login_body_bytes_max));
   login_token_request out;
   CUSTOS_TRY(out.name, o.string("name", name_bytes_max));
   CUSTOS_TRY(out.url, o.string("url", url_bytes_max));
+  CUSTOS_CHECK(protocol::check_join_url(out.url));
   CUSTOS_TRY(const auto life_s, o.optional_integer("life_s", 0, INT64_MAX));
   CUSTOS_TRY(const auto role, o.optional_string("role", name_bytes_max));
   CUSTOS_CHECK(o.finish());
-  out.limits.role = role.value_or(out.limits.role);
+  CUSTOS_TRY(out.limits.role, role ? result<std::string>(*role) : current_role(in, out.name));
   CUSTOS_CHECK(person_with_role(out.name, out.limits.role));
   out.life_s = life_s.value_or(out.life_s);
+  if (out.life_s < host_token_life_s_min || out.life_s > host_token_life_s_max)
+    return field_error(errc::invalid_argument, "/life_s", "expected one minute to seven days");
   return out;
 }
 
@@ -148,6 +155,11 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
             "`custos admin remove " +
             text::shell_operand(asked.name) +
             "`. For a lost login, add --key-id and an id from `custos admin list --keys`");
+  const auto given = in.access.certified->given();
+  if (const auto here = given.find(asked.name);
+      known.empty() && here != given.end() && here->second.may)
+    co_return name_was_used(asked.name);
+  CUSTOS_CO_CHECK(confirm_name(in, c, asked.name, !known.empty()));
   CUSTOS_CO_TRY(const bool is_free, co_await prepare_reuse(in, nodes, asked.name));
   if (!is_free && !needs_key)
     co_return name_was_used(asked.name);
@@ -275,6 +287,17 @@ async<reply> list_tokens(const rooms& in, call& c) {
   co_return out;
 }
 
+result<void> confirm_revocation(const call& c) {
+  return require_consent(c, "The token " + c.at("token") + " stops working for good.");
+}
+
+bool may_have_node_token(const target_outcome& answer, const std::string& id) {
+  const auto listed = answered_document<protocol::node_token_list>(answer);
+  if (!listed)
+    return !has_no_such_token(answer);
+  return std::ranges::any_of(listed->tokens, [&id](const auto& one) { return one.id == id; });
+}
+
 /// Fails with `unknown` if every node answers that it does not have the token.
 async<> revoke_node_token(const rooms& in, const call& c, error unknown) {
   if (!crypto::from_hex(c.at("token")))
@@ -285,6 +308,12 @@ async<> revoke_node_token(const rooms& in, const call& c, error unknown) {
     co_return unknown;
   }
   for (const auto& cluster : in.authorities.ids()) {
+    const http::call get("GET", node_tokens_path);
+    const auto lists = co_await in.calls.all(nullptr, in.known->members(cluster), get);
+    if (std::ranges::none_of(
+            lists, [&c](const auto& one) { return may_have_node_token(one, c.at("token")); }))
+      continue;
+    CUSTOS_CO_CHECK(confirm_revocation(c));
     const http::call erase("DELETE", node_tokens_path + "/" + c.at("token"));
     const auto answers = co_await in.calls.all(nullptr, in.known->members(cluster), erase);
     for (const auto& answer : answers) {
@@ -300,9 +329,11 @@ async<> revoke_node_token(const rooms& in, const call& c, error unknown) {
 
 async<> revoke_token(const rooms& in, call& c) {
   const auto all = in.joining->tokens->list(in.now());
-  if (const auto found = all.find(c.at("token"));
-      found != all.end() && !may_handle(c, found->second))
+  const auto found = all.find(c.at("token"));
+  if (found != all.end() && !may_handle(c, found->second))
     co_return require_privilege(c, privilege::manage_users, "the token is for an administrator");
+  if (found != all.end() && found->second.used_by.size() < found->second.uses)
+    CUSTOS_CO_CHECK(confirm_revocation(c));
   const auto revoked = in.joining->tokens->revoke(c.at("token"));
   if (revoked || revoked.failure().code != errc::not_found)
     co_return revoked;
@@ -318,11 +349,11 @@ void add_join_token_operations(operations& to, const rooms& in) {
           privilege::manage_inventory, "Creates a token with which hosts join the trusted cluster",
           201},
          [&in](call& c) { return make_host_token(in, c); });
-  to.act({"POST", "/custos/v1/login-tokens", "custos:LoginTokens.create", privilege::manage_users,
-          "Creates a login token with the role administrator, operator or auditor", 201},
-         read_login_token_request, [&in](call& c, const login_token_request& asked) {
-           return make_login_token(in, c, asked);
-         });
+  to.act(
+      {"POST", "/custos/v1/login-tokens", "custos:LoginTokens.create", privilege::manage_users,
+       "Creates a login token with the role administrator, operator or auditor", 201},
+      [&in](call& c) { return read_login_token_request(in, c.request.body); },
+      [&in](call& c, const login_token_request& asked) { return make_login_token(in, c, asked); });
   to.act({"POST", "/custos/v1/logins", "custos:Administrators.logIn", judges_callers,
           "Issues a person's certificate in exchange for a login token", 201},
          [&in](call& c) { return log_in_with_token(in, c); });

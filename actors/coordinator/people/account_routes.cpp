@@ -4,8 +4,12 @@
 #include "actors/coordinator/people/account_routes.hpp"
 #include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/changes/consent.hpp"
+#include "actors/coordinator/people/call_effects.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/strings.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::coordinator {
@@ -102,12 +106,6 @@ bj::array privilege_names(privilege_set may) {
   return list;
 }
 
-/// Returns the roles of a user for an audit record, or null if there is no such user.
-bj::value recorded_roles(const accounts& users, const std::string& name) {
-  const auto found = users.user(name);
-  return found ? bj::value_from(found->roles) : bj::value();
-}
-
 /// Returns the privileges of a role for an audit record, or null if there is no such role.
 bj::value recorded_privileges(const accounts& users, const std::string& role) {
   const auto all = users.own_roles();
@@ -122,7 +120,124 @@ bj::object shown(std::string_view name, std::string_view description, privilege_
           {"privileges", privilege_names(may)}};
 }
 
+async<bool> is_password_of(const rooms& in, const local_user& user,
+                           const crypto::secret_bytes& password) {
+  return hash_password(
+      in, [&] { return is_password(user.password, password.reveal_secret()); },
+      make_error(errc::overloaded, "too many passwords wait to be checked"));
+}
+
+/// Fails if `after` has more privileges than `before`, unless the caller has confirmed that.
+result<void> confirm_privileges(const call& c, const std::string& holder, privilege_set before,
+                                privilege_set after) {
+  std::vector<std::string> gained;
+  for (const auto one : after.list())
+    if (!before.has(one))
+      gained.emplace_back(to_string(one));
+  if (gained.empty())
+    return {};
+  return require_consent(c, holder + " gains these privileges: " + text::joined(gained) + ".");
+}
+
+async<reply> add_local_user(const rooms& in, call& c, const new_user& given) {
+  c.about.object = given.name;
+  if (const auto known = in.access.users->user(given.name);
+      known && !known->has_login && std::ranges::is_permutation(known->roles, given.roles)) {
+    CUSTOS_CO_TRY(const bool is_same, co_await is_password_of(in, *known, given.password));
+    if (is_same) {
+      note_no_change(c);
+      co_return reply(given.name);
+    }
+  }
+  CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
+  const auto now = in.now();
+  c.note_change("roles", nullptr, bj::value_from(given.roles));
+  CUSTOS_CO_CHECK(in.access.users->add({given.name, given.roles, std::move(record), now, now}));
+  co_return reply(given.name);
+}
+
+async<reply> set_local_password(const rooms& in, call& c, const new_user& given) {
+  CUSTOS_CO_TRY(const auto user, in.access.users->user(c.at("user")));
+  CUSTOS_CO_TRY(const bool is_new,
+                co_await confirm_credentials(in, c, user, given.password, false));
+  if (is_new) {
+    CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
+    const auto done = in.access.users->set_password(user.name, std::move(record), in.now());
+    in.access.sessions->close_all(user.name);
+    CUSTOS_CO_CHECK(done);
+  }
+  co_return c.reports(warnings_of_tokens(in, user.name));
+}
+
+async<> set_local_roles(const rooms& in, call& c, const std::vector<std::string>& roles) {
+  auto& users = *in.access.users;
+  CUSTOS_CO_CHECK(check_has_no_login(in.access, c.at("user")));
+  CUSTOS_CO_TRY(const auto user, users.user(c.at("user")));
+  if (std::ranges::is_permutation(user.roles, roles)) {
+    note_no_change(c);
+    co_return result<void>();
+  }
+  const auto exists = [&users](const std::string& role) {
+    return built_in_privileges(role) || users.own_roles().contains(role);
+  };
+  if (std::ranges::all_of(roles, exists)) // Otherwise the change is refused.
+    CUSTOS_CO_CHECK(confirm_privileges(c, user.name, users.may(user.roles), users.may(roles)));
+  c.note_change("roles", bj::value_from(user.roles), bj::value_from(roles));
+  CUSTOS_CO_CHECK(users.set_roles(user.name, roles, in.now()));
+  in.access.sessions->close_all(user.name);
+  co_return result<void>();
+}
+
+async<> remove_local_user(const rooms& in, call& c) {
+  const auto name = c.at("user");
+  CUSTOS_CO_CHECK(check_has_no_login(in.access, name));
+  const auto user = in.access.users->user(name);
+  if (!user && in.access.certified && !in.access.certified->role_of(name).empty())
+    co_return field_error(errc::invalid_argument, "user",
+                          name + " has a login, and is no user. Run `custos admin remove " + name +
+                              "`");
+  CUSTOS_CO_CHECK(user);
+  CUSTOS_CO_CHECK(require_consent(c, "The password and the tokens of " + name + " end for good."));
+  c.note_change("roles", bj::value_from(user->roles), nullptr);
+  if (in.joining)
+    CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(name));
+  const auto done = in.access.users->remove(name);
+  in.access.sessions->close_all(name);
+  co_return done;
+}
+
+async<> put_own_role(const rooms& in, call& c, privilege_set may) {
+  const auto name = c.at("role");
+  const auto all = in.access.users->own_roles();
+  const auto known = all.find(name);
+  if (known != all.end() && known->second == may) {
+    note_no_change(c);
+    co_return result<void>();
+  }
+  if (known != all.end())
+    CUSTOS_CO_CHECK(confirm_privileges(c, "Everyone with the role " + name, known->second, may));
+  c.note_change("privileges", recorded_privileges(*in.access.users, name), privilege_names(may));
+  co_return in.access.users->put_role(name, may);
+}
+
 } // namespace
+
+async<bool> confirm_credentials(const rooms& in, call& c, const local_user& user,
+                                const crypto::secret_bytes& password, bool has_new_factor) {
+  CUSTOS_CO_TRY(const bool is_same, co_await is_password_of(in, user, password));
+  std::vector<std::string> effects;
+  if (!is_same)
+    effects.push_back("The current password of " + user.name + " stops working.");
+  if (user.factor && has_new_factor)
+    effects.push_back("The current second factor of " + user.name + " stops working.");
+  else if (user.factor && user.factor->is_locked())
+    effects.push_back("This unlocks " + user.name + ", who has had too many wrong codes.");
+  CUSTOS_CO_CHECK(require_consent_to_all(c, effects));
+  const bool changes = has_new_factor || !effects.empty();
+  if (!changes)
+    note_no_change(c);
+  co_return changes;
+}
 
 async<password_record> make_password_record(const rooms& in, const crypto::secret_bytes& password) {
   return hash_password(
@@ -153,48 +268,20 @@ void add_user_operations(operations& to, const rooms& in) {
   to.act(
       {"POST", users_path, "user.add", p::manage_users, "Adds a local user", 201},
       [](call& c) { return take_new_user(c.request, true); },
-      [&in](call& c, new_user& given) -> async<reply> {
-        c.about.object = given.name;
-        CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
-        const auto now = in.now();
-        c.note_change("roles", nullptr, bj::value_from(given.roles));
-        CUSTOS_CO_CHECK(
-            in.access.users->add({given.name, given.roles, std::move(record), now, now}));
-        co_return reply(given.name);
-      });
+      [&in](call& c, const new_user& given) { return add_local_user(in, c, given); });
   to.act(
       {"PUT", users_path + "/{user}/password", "user.set_password", p::manage_users,
        "Sets a user's password; ends their sessions"},
       [](call& c) { return take_new_user(c.request, false); },
-      [&in](call& c, new_user& given) -> async<reply> {
-        CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
-        const auto done = in.access.users->set_password(c.at("user"), std::move(record), in.now());
-        in.access.sessions->close_all(c.at("user"));
-        CUSTOS_CO_CHECK(done);
-        co_return c.reports(warnings_of_tokens(in, c.at("user")));
-      });
+      [&in](call& c, const new_user& given) { return set_local_password(in, c, given); });
   to.act({"PUT", users_path + "/{user}/roles", "user.set_roles", p::manage_users,
           "Sets what roles a user has; ends their sessions"},
-         read_roles, [&in](call& c, std::vector<std::string>& roles) -> async<reply> {
-           CUSTOS_CO_CHECK(check_has_no_login(in.access, c.at("user")));
-           c.note_change("roles", recorded_roles(*in.access.users, c.at("user")),
-                         bj::value_from(roles));
-           CUSTOS_CO_CHECK(in.access.users->set_roles(c.at("user"), std::move(roles), in.now()));
-           in.access.sessions->close_all(c.at("user"));
-           co_return reply();
+         read_roles, [&in](call& c, const std::vector<std::string>& roles) {
+           return set_local_roles(in, c, roles);
          });
   to.act({"DELETE", users_path + "/{user}", "user.remove", p::manage_users,
           "Removes a local user; ends their sessions and join tokens"},
-         [&in](call& c) -> async<reply> {
-           CUSTOS_CO_CHECK(check_has_no_login(in.access, c.at("user")));
-           c.note_change("roles", recorded_roles(*in.access.users, c.at("user")), nullptr);
-           if (in.joining && in.access.users->user(c.at("user")))
-             CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(c.at("user")));
-           const auto done = in.access.users->remove(c.at("user"));
-           in.access.sessions->close_all(c.at("user"));
-           CUSTOS_CO_CHECK(done);
-           co_return reply();
-         });
+         [&in](call& c) { return remove_local_user(in, c); });
 }
 
 void add_role_operations(operations& to, const rooms& in) {
@@ -217,12 +304,8 @@ void add_role_operations(operations& to, const rooms& in) {
           });
   to.act({"PUT", roles_path + "/{role}", "role.put", p::manage_users,
           "Makes a role, or sets its privileges; its users have them from their next call"},
-         read_privileges, [&in](call& c, const privilege_set& may) -> async<reply> {
-           c.note_change("privileges", recorded_privileges(*in.access.users, c.at("role")),
-                         privilege_names(may));
-           CUSTOS_CO_CHECK(in.access.users->put_role(c.at("role"), may));
-           co_return reply();
-         });
+         read_privileges,
+         [&in](call& c, const privilege_set& may) { return put_own_role(in, c, may); });
   to.act({"DELETE", roles_path + "/{role}", "role.remove", p::manage_users,
           "Removes a role that no user has"},
          [&in](call& c) -> async<reply> {

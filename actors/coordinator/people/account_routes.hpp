@@ -11,6 +11,12 @@ inline const std::string users_path = "/custos/v1/users";
 /// Returns the record of a new password. Fails if too many are waiting to be hashed.
 async<password_record> make_password_record(const rooms& in, const crypto::secret_bytes& password);
 
+/// Returns false, and notes in the call that it changes nothing, if the user has this password and
+/// gets no new factor. Fails without the caller's consent if a password or factor would end, or a
+/// lock.
+async<bool> confirm_credentials(const rooms& in, call& c, const local_user& user,
+                                const crypto::secret_bytes& password, bool has_new_factor);
+
 /// Parses the body of the call, and wipes it.
 result<json::object> take_secret_body(call& c);
 /// Reads "secret". Fails if there is also a "code" that does not fit it. That code is used up.

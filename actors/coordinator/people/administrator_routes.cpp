@@ -6,7 +6,9 @@
 #include "actors/audit/open_changes.hpp"
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/people/account_routes.hpp"
+#include "actors/coordinator/people/call_effects.hpp"
 #include "actors/coordinator/people/credentials.hpp"
 #include "actors/coordinator/people/key_list_calls.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
@@ -176,11 +178,23 @@ bool is_accepted(const rooms& in, const crypto::certificate& certificate) {
   return crypto::verify_chain(certificate, {}, in.anchors, options).ok();
 }
 
+async<> confirm_addition(const rooms& in, const call& c, cluster_nodes nodes,
+                         const new_administrator& given) {
+  nodes.work_for(nullptr);
+  CUSTOS_CO_TRY(const auto known, co_await nodes.read_if_there(principal_kind, given.name));
+  if (!known.empty()) {
+    CUSTOS_CO_TRY(const bool needs_key, co_await needs_new_key(in, nodes, given));
+    if (!needs_key) // The addition is refused, unless this task has made the name itself.
+      co_return result<void>();
+  }
+  co_return confirm_name(in, c, given.name, !known.empty());
+}
+
 // ---- remove -------------------------------------------------------------------------------------
 
 error only_by_force(const std::string& why) {
   return make_error(errc::invalid_argument,
-                    why + ". If you mean it, repeat it with --yes (force=true)");
+                    why + ". If you mean it, repeat it with --force (force=true)");
 }
 
 /// Whether nobody administrates there without this one; the coordinator itself does not count.
@@ -194,8 +208,8 @@ bool is_last_administrator(const role_names& there, const std::string& name,
          });
 }
 
-/// What whoever takes access away may not have thought of.
-async<> check_others_remain(const rooms& in, const call& c, const cluster_nodes& nodes,
+/// Fails if the name is the caller's or the last administrator's. `nodes` is null if they are away.
+async<> check_others_remain(const rooms& in, const call& c, const cluster_nodes* nodes,
                             const std::string& name) {
   if (name == c.principal)
     co_return only_by_force(name + " is you: this would take away your own access");
@@ -203,7 +217,10 @@ async<> check_others_remain(const rooms& in, const call& c, const cluster_nodes&
   const auto here = in.access.certified->principals();
   for (const auto& [one, access] : here->principals)
     at_coordinator.emplace(one, role_name(access.may));
-  CUSTOS_CO_TRY(const auto at_nodes, co_await roles_at_nodes(nodes));
+  role_names at_nodes;
+  if (nodes != nullptr) {
+    CUSTOS_CO_TRY(at_nodes, co_await roles_at_nodes(*nodes));
+  }
   if (is_last_administrator(at_coordinator, name, in.own->connection_name) ||
       is_last_administrator(at_nodes, name, in.own->connection_name))
     co_return only_by_force(name + " is the last administrator with a certificate: add another "
@@ -225,6 +242,55 @@ bool is_key_in_use_here(const rooms& in, const call& c, const accepted_key& key)
                                                     &group_coordinator::key_id) != 0);
 }
 
+bool has_access_here(const rooms& in, const std::string& name) {
+  const auto user = in.access.users->user(name);
+  return in.access.certified->principals()->principals.contains(name) ||
+         (user && user->has_login) ||
+         has_token(in, [&name](const host_token& t) { return t.administrator == name; });
+}
+
+/// Fails for a name that the site has never known, because a typing error must not pass for the
+/// removal of a person.
+async<> check_was_removed(const rooms& in, const cluster_nodes& nodes, const std::string& name) {
+  CUSTOS_CO_TRY(const auto ended, co_await nodes.read_if_there("withdrawals", name));
+  if (!ended.empty() || in.access.certified->given().contains(name))
+    co_return result<void>();
+  co_return no_such_object("name", "nobody named " + name +
+                                       " has a login. `custos admin list` shows who has" +
+                                       (in.access.sign_in_issuer().empty()
+                                            ? ""
+                                            : ". Remove people of the sign-in provider there, "
+                                              "and run `custos sign-in log-out`"));
+}
+
+/// Makes all checks of a removal. Returns false if the person has been removed already.
+async<bool> confirm_removal(const rooms& in, const call& c, result<cluster_nodes> nodes,
+                            const std::string& name) {
+  // Only a coordinator without any nodes can do without them, and only by force.
+  if (!c.is_forced() || !in.authorities.ids().empty())
+    CUSTOS_CO_CHECK(nodes);
+  auto known = nodes ? result<bj::object>(bj::object()) : nodes.failure();
+  if (nodes) {
+    nodes->work_for(nullptr);
+    known = co_await nodes->read_if_there(principal_kind, name);
+  }
+  if (!has_access_here(in, name) && !c.runs_again()) {
+    CUSTOS_CO_CHECK(known);
+    if (known->empty()) {
+      CUSTOS_CO_CHECK(co_await check_was_removed(in, *nodes, name));
+      co_return false;
+    }
+  }
+  if (!c.is_forced())
+    CUSTOS_CO_CHECK(co_await check_others_remain(in, c, known ? &*nodes : nullptr, name));
+  auto effect = "The keys, the password and the tokens of " + name + " end for good.";
+  if (!known)
+    effect += " The nodes accept no change now, so only the coordinator will refuse " + name +
+              ". Repeat the removal when they answer.";
+  CUSTOS_CO_CHECK(require_consent(c, std::move(effect)));
+  co_return true;
+}
+
 async<reply> remove_administrator(const rooms& in, call& c) {
   const auto name = c.at("name");
   c.about.object = name;
@@ -233,18 +299,11 @@ async<reply> remove_administrator(const rooms& in, call& c) {
                           "the coordinator itself calls the nodes by this name, and could not "
                           "manage them without it");
   const auto nodes = asked_nodes(in, c);
-  if (!c.is_forced()) {
-    CUSTOS_CO_CHECK(nodes);
-    CUSTOS_CO_CHECK(co_await check_others_remain(in, c, *nodes, name));
-  }
-  CUSTOS_CO_TRY(const bool was_there, co_await end_access(in, c, nodes, name));
-  if (!was_there && !c.runs_again())
-    co_return no_such_object("name", "nobody named " + name +
-                                         " has a login. `custos admin list` shows who has" +
-                                         (in.access.sign_in_issuer().empty()
-                                              ? ""
-                                              : ". Remove people of the sign-in provider there, "
-                                                "and run `custos sign-in log-out`"));
+  CUSTOS_CO_TRY(const bool has_access, co_await confirm_removal(in, c, nodes, name));
+  if (has_access)
+    CUSTOS_CO_CHECK(co_await end_access(in, c, nodes, name));
+  else
+    note_no_change(c);
   auto warnings = co_await nodes_that_may_accept(in, name);
   const auto ended = co_await nodes->read_if_there("withdrawals", name);
   if (!ended || ended->empty())
@@ -330,9 +389,11 @@ async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& no
     in.audit(std::move(partly));
   }
   auto failed = gone.failure();
-  failed.message =
-      "the coordinator refuses " + name +
-      ", but the nodes may still accept it: repeat this when they answer: " + failed.message;
+  failed.check.clear();
+  failed.message = "the coordinator refuses " + name +
+                   ", whose password and tokens have ended. The nodes may still accept their keys, "
+                   "so repeat this when they answer: " +
+                   reason_of_nodes(failed);
   co_return failed;
 }
 
@@ -384,6 +445,24 @@ async<bool> needs_new_key(const rooms& in, const cluster_nodes& nodes,
                               ". Invite them with that role, or run `custos admin remove " +
                               given.name + "` first");
   co_return true;
+}
+
+result<std::string> current_role(const rooms& in, const std::string& name) {
+  if (const auto word = role_at_coordinator(in, name); word != no_role)
+    return std::string(word);
+  return field_error(errc::invalid_argument, "/role",
+                     name + " is new, and needs a role: administrator, operator or auditor");
+}
+
+result<void> confirm_name(const rooms& in, const call& c, const std::string& name, bool is_known) {
+  const auto user = in.access.users->user(name);
+  const auto acts = " Whoever gets the new login acts as " + name;
+  if (is_known && user && user->has_login)
+    return require_consent(c, name + " has an account already." + acts +
+                                  ", and can replace its password and second factor.");
+  if (is_known || role_at_coordinator(in, name) != no_role || (user && !user->has_login))
+    return require_consent(c, "Somebody has the name " + name + " already." + acts + ".");
+  return {};
 }
 
 async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes nodes,
@@ -482,6 +561,7 @@ void add_administrator_operations(operations& to, const rooms& in) {
             read_new_administrator, [&in](call& c, const new_administrator& given) -> async<reply> {
               c.about.object = given.name;
               CUSTOS_CO_TRY(const auto nodes, asked_nodes(in, c));
+              CUSTOS_CO_CHECK(co_await confirm_addition(in, c, nodes, given));
               CUSTOS_CO_CHECK(co_await prepare_reuse(in, nodes, given.name));
               CUSTOS_CO_TRY(const auto added, co_await add_administrator(in, c, nodes, given));
               co_return added;

@@ -28,6 +28,14 @@ result<cluster_nodes> asked_nodes(const rooms& in, const call& c);
 async<bool> needs_new_key(const rooms& in, const cluster_nodes& nodes,
                           const new_administrator& given);
 
+/// Returns the word for the role that this name has. Fails for a new name, whose role must be
+/// named.
+result<std::string> current_role(const rooms& in, const std::string& name);
+
+/// Fails if a new login would get a name that somebody has, unless the caller has confirmed that.
+/// `is_known` is true if the nodes know the name.
+result<void> confirm_name(const rooms& in, const call& c, const std::string& name, bool is_known);
+
 /// Has a node issue the certificate, and grants access at the nodes and the coordinator. Fails with
 /// errc::already_exists if the nodes know the name, unless it needs a new key.
 async<boost::json::object> add_administrator(const rooms& in, call& c, cluster_nodes nodes,

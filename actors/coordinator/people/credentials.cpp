@@ -86,15 +86,24 @@ later<std::vector<std::string>> nodes_that_may_accept(const rooms& in, std::stri
   co_return out;
 }
 
+std::string reason_of_nodes(const error& failure) {
+  return failure.code == errc::unavailable ? "no majority of them answers" : failure.message;
+}
+
+later<std::vector<std::string>> send_withdrawal(const rooms& in, std::string name,
+                                                std::string what) {
+  const auto sent = co_await send_withdrawn_keys(in, name);
+  if (sent)
+    co_return co_await nodes_that_may_accept(in, what);
+  co_return std::vector<std::string>(1, "the nodes still accept " + what +
+                                            ", and the coordinator keeps trying to change that: " +
+                                            reason_of_nodes(sent.failure()));
+}
+
 async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal ended,
                                                     std::string what) {
   CUSTOS_CO_CHECK(in.access.certified->withdraw(ended));
-  const auto sent = co_await send_withdrawn_keys(in, ended.name);
-  if (sent)
-    co_return co_await nodes_that_may_accept(in, what);
-  co_return std::vector<std::string>(
-      1, "the nodes still accept " + what +
-             ", and the coordinator keeps trying to change that: " + sent.failure().message);
+  co_return co_await send_withdrawal(in, ended.name, what);
 }
 
 } // namespace custos::coordinator

@@ -18,6 +18,14 @@ async<> send_withdrawn_keys(const rooms& in, std::string name);
 /// Returns a warning for each node that may still accept `whom`, because it lacks the last change.
 later<std::vector<std::string>> nodes_that_may_accept(const rooms& in, std::string whom);
 
+/// Returns why the nodes have failed, for a call that has changed something at the coordinator. A
+/// cluster without a majority would itself say that nothing was changed.
+std::string reason_of_nodes(const error& failure);
+
+/// Sends the withdrawn keys of this name to the nodes. Returns warnings about nodes that may still
+/// accept `what`.
+later<std::vector<std::string>> send_withdrawal(const rooms& in, std::string name,
+                                                std::string what);
 /// Records the withdrawal, and sends it to the nodes. Returns warnings about nodes that lack it.
 async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal ended,
                                                     std::string what);

@@ -1,10 +1,14 @@
 // Routes for single keys of people and coordinators, and for the rules of their list
 // (docs/decisions/0065).
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/people/administrator_routes.hpp"
+#include "actors/coordinator/people/call_effects.hpp"
 #include "actors/coordinator/people/credentials.hpp"
 #include "actors/coordinator/people/key_list_calls.hpp"
+#include "actors/coordinator/people/key_list_closing.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "adapters/json/json.hpp"
@@ -51,6 +55,23 @@ result<accepted_key> chosen_key(const std::vector<accepted_key>& keys, const std
                      owner + " has no key " + typed + ". See `custos admin list --keys`");
 }
 
+std::vector<std::string> withdrawn_keys_of(const rooms& in, const std::string& owner) {
+  const auto known = in.access.certified->principals();
+  const auto found = known->withdrawals.find(owner);
+  return found == known->withdrawals.end() ? std::vector<std::string>() : found->second.keys;
+}
+
+/// Returns whether `typed` names a key that was removed here, and no key that still works.
+bool was_key_removed(const rooms& in, const std::string& cluster, const std::string& owner,
+                     const std::string& typed) {
+  const auto is_named = [&typed](const std::string& id) { return id.starts_with(typed); };
+  return typed.size() >= typed_key_digits_min &&
+         std::ranges::any_of(withdrawn_keys_of(in, owner), is_named) &&
+         std::ranges::none_of(current_keys(in, cluster), [&](const accepted_key& one) {
+           return one.owner == owner && is_named(one.key_id);
+         });
+}
+
 result<void> check_key_can_go(const rooms& in, const call& c, const accepted_key& key) {
   if (in.group != nullptr && key.owner == in.own->connection_name)
     for (const auto& one : in.group->status().coordinators)
@@ -61,8 +82,12 @@ result<void> check_key_can_go(const rooms& in, const call& c, const accepted_key
   if (!c.is_forced() && calls_by_certificate(c) &&
       protocol::entry_for(c.request.peer).name == key.name)
     return make_error(errc::invalid_argument, "this is the key that you are using. If you mean it, "
-                                              "repeat it with --yes (force=true)");
-  return {};
+                                              "repeat it with --force (force=true)");
+  if (withdrawn_keys_of(in, key.owner).size() >= withdrawn_keys_max)
+    return make_error(errc::too_large, key.owner + " has " + std::to_string(withdrawn_keys_max) +
+                                           " withdrawn keys, which is the limit");
+  return require_consent(c, "The key " + short_key_id(key) + " of " + key.owner +
+                                " ends for good, and so do the tokens of " + key.owner + ".");
 }
 
 async<reply> remove_key(const rooms& in, call& c) {
@@ -74,6 +99,11 @@ async<reply> remove_key(const rooms& in, call& c) {
   const auto known = in.access.keys->list_of(cluster);
   if (!known)
     co_return read.failure();
+  if (was_key_removed(in, cluster, owner, c.at("key"))) {
+    note_no_change(c);
+    const auto warnings = co_await send_withdrawal(in, owner, "the key");
+    co_return c.reports(warnings);
+  }
   const auto chosen = chosen_key(known->keys, owner, c.at("key"));
   if (!chosen && chosen.failure().code == errc::not_found)
     CUSTOS_CO_CHECK(read);
@@ -110,18 +140,25 @@ async<reply> remove_key(const rooms& in, call& c) {
 
 // ---- the policy ---------------------------------------------------------------------------------
 
-bj::object shown_key_policy(const rooms& in, const protocol::key_list& list) {
+later<bj::object> shown_key_policy(const rooms& in, const std::string& cluster,
+                                   const protocol::key_list& list) {
   auto policy = list.policy;
   policy.requires_code = requires_code(in);
-  return protocol::encode(policy);
+  auto out = protocol::encode(policy);
+  const auto schedule = [&] { // The copy is never older than `list`.
+    return schedule_closing(in, cluster, in.access.keys->list_of(cluster).value_or(list));
+  };
+  if (const auto due = co_await hand_to_actor(in, schedule); due && *due != 0)
+    out["closes"] = timestamp(*due);
+  co_return out;
 }
 
 async<reply> show_key_policy(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto nodes, asked_nodes(in, c));
   http::call get("GET", protocol::key_list_path);
-  CUSTOS_CO_TRY(const auto list,
-                co_await ask_for_key_list(in, nodes.all().front().cluster, std::move(get)));
-  co_return shown_key_policy(in, list);
+  const auto cluster = nodes.all().front().cluster;
+  CUSTOS_CO_TRY(const auto list, co_await ask_for_key_list(in, cluster, std::move(get)));
+  co_return co_await shown_key_policy(in, cluster, list);
 }
 
 /// Fails if the change would lock out a coordinator or the caller.
@@ -151,6 +188,44 @@ result<void> check_policy_change(const rooms& in, const call& c, const key_polic
   return {};
 }
 
+/// Returns a sentence about the keys that lapse at once, and one about those that work again.
+std::vector<std::string> changed_lapses(const rooms& in, const protocol::key_list& before,
+                                        const key_policy& after) {
+  std::vector<std::string> lapsing;
+  std::vector<std::string> returning;
+  for (const auto& key : before.keys)
+    if (const bool lapses = protocol::has_lapsed(key, after, in.now());
+        lapses != protocol::has_lapsed(key, before.policy, in.now()))
+      (lapses ? lapsing : returning).push_back(key.owner + " " + short_key_id(key));
+  std::vector<std::string> out;
+  if (!returning.empty())
+    out.push_back("These keys have lapsed, and work again now: " + text::joined(returning) +
+                  ". End one with `custos admin remove NAME --key-id KEY`.");
+  if (!lapsing.empty())
+    out.push_back("These keys lapse now: " + text::joined(lapsing) +
+                  ". Their owners need a new login.");
+  return out;
+}
+
+/// Returns a sentence for each change of a rule that needs consent.
+std::vector<std::string> effects_of_policy(const key_policy& before, const key_policy& after) {
+  std::vector<std::string> out;
+  if (after.closed && !before.closed)
+    out.emplace_back("Every key that is not on the list stops working.");
+  if (before.closed && !after.closed)
+    out.push_back("For " + std::to_string(open_key_list_days) +
+                  " days, every certificate that the site has issued and not withdrawn gets in, "
+                  "and then stays on the list.");
+  if (before.lapse_days != 0 && after.lapse_days == 0)
+    out.emplace_back("Unused keys never lapse.");
+  if (before.lapse_days != 0 && after.lapse_days > before.lapse_days)
+    out.push_back("Unused keys work for " + std::to_string(after.lapse_days) + " days instead of " +
+                  std::to_string(before.lapse_days) + ".");
+  if (before.requires_code && !after.requires_code)
+    out.emplace_back("An administrator's key file alone can download every secret of the site.");
+  return out;
+}
+
 async<reply> set_key_policy(const rooms& in, call& c, const protocol::key_policy_change& change) {
   CUSTOS_CO_TRY(const auto nodes, asked_nodes(in, c));
   const auto cluster = nodes.all().front().cluster;
@@ -162,15 +237,34 @@ async<reply> set_key_policy(const rooms& in, call& c, const protocol::key_policy
                          "those that `custos cluster status` shows with an earlier version");
   const auto after = change.applied_to(before.policy);
   CUSTOS_CO_CHECK(check_policy_change(in, c, before.policy, after));
+  const bool is_code_required_here = in.known->recovery().requires_code;
+  if (after == before.policy &&
+      change.requires_code.value_or(is_code_required_here) == is_code_required_here) {
+    note_no_change(c);
+    co_return co_await shown_key_policy(in, cluster, before);
+  }
+  auto in_force = before.policy;
+  in_force.requires_code = requires_code(in);
+  auto effects = effects_of_policy(in_force, change.applied_to(in_force));
+  const auto lapses = changed_lapses(in, before, after);
+  effects.insert(effects.end(), lapses.begin(), lapses.end());
+  CUSTOS_CO_CHECK(require_consent_to_all(c, effects));
   c.note_changes(audit::difference(bj::serialize(protocol::encode(before.policy)),
                                    bj::serialize(protocol::encode(after))));
   http::call put("PUT", protocol::key_list_path, bj::serialize(protocol::encode(change)));
   put.headers = gateway::headers_of({c.principal, ""});
   CUSTOS_CO_TRY(const auto list, co_await ask_for_key_list(in, cluster, std::move(put)));
-  if (change.requires_code)
-    CUSTOS_CO_CHECK(in.known->change_recovery(
-        [&change](recovery_setting& setting) { setting.requires_code = *change.requires_code; }));
-  co_return shown_key_policy(in, list);
+  auto stored = in.known->change_recovery([&change](recovery_setting& setting) {
+    setting.requires_code = change.requires_code.value_or(setting.requires_code);
+  });
+  if (!stored)
+    stored.failure().message.insert(0, "the nodes have the new rules, but the coordinator cannot "
+                                       "store whether codes are required, so repeat this: ");
+  CUSTOS_CO_CHECK(stored);
+  auto shown = co_await shown_key_policy(in, cluster, list);
+  if (!lapses.empty())
+    shown["warnings"] = bj::value_from(lapses);
+  co_return shown;
 }
 
 // ---- unlocking ----------------------------------------------------------------------------------

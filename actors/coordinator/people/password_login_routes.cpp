@@ -1,6 +1,8 @@
 // Routes for logging in with a password: one's own password, second factors, and the site's policy.
 
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/people/account_routes.hpp"
+#include "actors/coordinator/people/call_effects.hpp"
 #include "adapters/json/json.hpp"
 
 #include <boost/json.hpp>
@@ -39,11 +41,17 @@ async<reply> set_own_password(const rooms& in, call& c) {
   }
   CUSTOS_CO_CHECK(body.finish());
   CUSTOS_CO_CHECK(check_new_password(password.reveal_secret()));
+  auto& users = *in.access.users;
+  if (const auto before = users.user(c.principal); before && before->has_login) {
+    CUSTOS_CO_TRY(const bool is_new,
+                  co_await confirm_credentials(in, c, *before, password, factor.has_value()));
+    if (!is_new)
+      co_return reply();
+  }
   CUSTOS_CO_TRY(auto record, co_await make_password_record(in, password));
   const auto now = in.now();
   // The certificate may have been withdrawn while the password was waiting.
   CUSTOS_CO_CHECK(callers(in.anchors, in.principals, in.access).who(c.request, now));
-  auto& users = *in.access.users;
   const auto known = users.user(c.principal);
   if (known && !known->has_login)
     co_return make_error(
@@ -68,6 +76,13 @@ async<reply> change_second_factor(const rooms& in, call& c) {
   } else if (has_session(c) && user == c.principal && in.access.users->requires_second_factor()) {
     co_return would_lock_out(c);
   }
+  CUSTOS_CO_TRY(const auto before, in.access.users->user(user));
+  if (!before.factor && !factor) {
+    note_no_change(c);
+    co_return reply();
+  }
+  if (before.factor)
+    CUSTOS_CO_CHECK(require_consent(c, "The current second factor of " + user + " stops working."));
   CUSTOS_CO_CHECK(in.access.users->set_second_factor(user, factor, in.now()));
   in.access.sessions->close_all(user);
   co_return reply();
@@ -92,6 +107,13 @@ async<reply> set_login_policy(const rooms& in, call& c, bool is_required) {
         user.name + " has no second factor, and cannot log in with a password until " +
         (user.has_login ? "they run `custos password`" : "you run `custos user second-factor`"));
   }
+  if (is_required == users.requires_second_factor()) {
+    note_no_change(c);
+    co_return c.reports(warnings);
+  }
+  if (!is_required)
+    CUSTOS_CO_CHECK(
+        require_consent(c, "People without a second factor can log in with a password alone."));
   c.note_change("require_second_factor", users.requires_second_factor(), is_required);
   CUSTOS_CO_CHECK(users.require_second_factor(is_required));
   co_return c.reports(warnings);

@@ -3,11 +3,14 @@
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/people/account_routes.hpp"
+#include "actors/coordinator/people/call_effects.hpp"
 #include "actors/coordinator/people/openid.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/clock.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
+#include <map>
 
 namespace custos::coordinator {
 
@@ -66,17 +69,58 @@ std::string label_of(const sign_in_setting& setting) {
 
 // ---- the setting --------------------------------------------------------------------------------
 
+/// Returns the tokens that the provider's people have made, by id.
+std::map<std::string, host_token> tokens_of_provider_people(const rooms& in) {
+  const auto issuer = in.known->recovery().sign_in.issuer;
+  auto out = in.joining->tokens->list(in.now());
+  std::erase_if(out, [&](const auto& one) { return !is_name_at(issuer, one.second.creator); });
+  return out;
+}
+
 /// Ends the sessions of the provider's people, and the tokens that they have made.
 result<void> end_provider_access(const rooms& in) {
   in.access.sessions->close_where(&login_session::is_from_provider);
-  const auto issuer = in.known->recovery().sign_in.issuer;
-  for (const auto& [id, token] : in.joining->tokens->list(in.now()))
-    if (is_name_at(issuer, token.creator))
-      CUSTOS_CHECK(in.joining->tokens->revoke(id));
+  for (const auto& [id, token] : tokens_of_provider_people(in))
+    CUSTOS_CHECK(in.joining->tokens->revoke(id));
   return {};
 }
 
+/// Returns what needs consent if the provider's people are logged out.
+std::vector<std::string> effects_of_logging_out(const rooms& in) {
+  std::vector<std::string> out;
+  if (std::ranges::any_of(tokens_of_provider_people(in), [](const auto& one) {
+        return one.second.used_by.size() < one.second.uses;
+      }))
+    out.emplace_back("The unused tokens and invitations of the provider's people end.");
+  return out;
+}
+
+result<void> confirm_sign_in(const rooms& in, const call& c, sign_in_setting next,
+                             const std::string& sealed) {
+  const auto stored = in.known->recovery();
+  if (stored.sign_in.issuer.empty())
+    return {};
+  auto effects = effects_of_logging_out(in);
+  next.label = stored.sign_in.label;
+  if (next.issuer.empty())
+    effects.push_back("Nobody can sign in at " + stored.sign_in.issuer +
+                      " any more, and the site forgets the setting and its secret.");
+  else if (next != stored.sign_in || sealed != stored.sealed_client_secret)
+    effects.push_back("This replaces the whole setting for " + stored.sign_in.issuer +
+                      ", which decides who gets in with which role.");
+  return require_consent_to_all(c, effects);
+}
+
+async<> log_out_provider_people(const rooms& in, call& c) {
+  CUSTOS_CO_CHECK(require_consent_to_all(c, effects_of_logging_out(in)));
+  if (tokens_of_provider_people(in).empty() &&
+      in.access.sessions->list(&login_session::is_from_provider, in.now()).empty())
+    note_no_change(c);
+  co_return end_provider_access(in);
+}
+
 async<> replace_sign_in(const rooms& in, call& c, sign_in_setting next, std::string sealed) {
+  CUSTOS_CO_CHECK(confirm_sign_in(in, c, next, sealed));
   const auto recorded = [](sign_in_setting one) {
     one.ca = one.ca.empty() ? "" : crypto::hex(crypto::sha256(as_bytes(one.ca)));
     auto out = protocol::encode(one);
@@ -111,6 +155,12 @@ async<> set_sign_in(const rooms& in, call& c) {
     if (!in.seals.can_seal())
       co_return make_error(errc::unsupported, "this coordinator has no key to seal a secret with");
     CUSTOS_CO_TRY(sealed, in.seals.seal(client_secret_seal_name, secret.reveal_secret()));
+  }
+  // Equal secrets have equal seals.
+  if (const auto stored = in.known->recovery();
+      stored.sign_in == next && stored.sealed_client_secret == sealed) {
+    note_no_change(c);
+    co_return result<void>();
   }
   CUSTOS_CO_CHECK(co_await discover(in, next));
   // The caller may have been removed while the provider was answering.
@@ -247,7 +297,7 @@ void add_sign_in_operations(operations& to, const rooms& in) {
          });
   to.act({"DELETE", path + "/sessions", "custos:SignIn.logOut", privilege::manage_users,
           "Ends the sessions and tokens of everyone who has signed in through the provider"},
-         [&in](call&) -> async<> { co_return end_provider_access(in); });
+         [&in](call& c) { return log_out_provider_people(in, c); });
   to.read({"GET", path + "/offer", "", judges_callers,
            "Shows the provider's name for the login page, which is empty if there is no provider"},
           [&in](call&) -> async<reply> {
