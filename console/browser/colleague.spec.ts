@@ -86,7 +86,7 @@ test("from an invitation to an approved boot, with a password", async ({ browser
   await act(card(page, "Sessions"), "End session");
   await open(phone, /ann.*operator/);
   await expect(phone.getByRole("alert")).toContainText("Your session has ended");
-  await site.ask("custos", "admin", "remove", "ann");
+  await site.ask("custos", "admin", "remove", "ann", "--yes");
   await phone.close();
 });
 
@@ -112,7 +112,7 @@ test("change a password and add a second factor", async ({ page, site }) => {
   await factor.getByLabel("Code", { exact: true }).fill(await site.ask("code", await scan(page), 0));
   await finish(factor, "Add second factor");
   await expect(card(page, "Login")).toContainText("a password and a code");
-  await site.ask("custos", "user", "remove", "bea");
+  await site.ask("custos", "user", "remove", "bea", "--yes");
 });
 
 test("from the provider to an approved boot, and a way in while it is down", async ({
@@ -152,7 +152,7 @@ test("from the provider to an approved boot, and a way in while it is down", asy
   await act(page, "Log out everyone");
   await open(phone, "Keys");
   await expect(phone.getByRole("alert")).toContainText("Your session has ended");
-  await site.ask("custos", "sign-in", "remove");
+  await site.ask("custos", "sign-in", "remove", "--yes");
   await phone.reload();
   await expect(button(phone, "Log in")).toHaveClass("primary");
   await phone.close();

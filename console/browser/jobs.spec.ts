@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect } from "@playwright/test";
-import { act, begin, button, card, download, finish, inspect, logIn, menuOf, row, test } from "./site";
+import { act, agree, begin, button, card, download, finish, inspect, logIn, menuOf, row, test } from "./site";
 
 test.describe.configure({ mode: "serial" });
 
@@ -225,8 +225,10 @@ test("give a colleague a role, and only what it allows is offered", async ({ pag
   await expect(row(page, "looks")).toContainText("2 privileges");
   await act(page, "Add user", { Name: user, Password: "another long password" });
   await page.getByRole("link", { name: "People" }).click();
-  await act(await menuOf(page, user), "Set roles", { looks: true });
-  await act(await menuOf(page, user), "Set password", { Password: site.password });
+  const roles = await begin(await menuOf(page, user), "Set roles", { looks: true });
+  await agree(roles, "Set roles", "gains these privileges");
+  const password = await begin(await menuOf(page, user), "Set password", { Password: site.password });
+  await agree(password, "Set password", "stops working");
   await page.getByRole("button", { name: "Log out" }).click();
   await logIn(page, site, "hosts?name=db-1", user);
   await expect(page.getByRole("navigation").getByRole("link")).toHaveText([

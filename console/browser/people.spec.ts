@@ -1,7 +1,7 @@
 // Letting people and machines in, and putting them out again. It runs with or without the other files.
 
 import { expect } from "@playwright/test";
-import { act, begin, button, card, finish, inspect, logIn, menuOf, row, test } from "./site";
+import { act, agree, begin, button, card, finish, inspect, logIn, menuOf, row, test } from "./site";
 
 test("invite an operator, give them a second factor, and remove them", async ({ browser, page, site }) => {
   await logIn(page, site, "users");
@@ -29,7 +29,7 @@ test("invite an operator, give them a second factor, and remove them", async ({ 
   await expect(button(olga, "Remove")).toHaveCount(0);
   await act(olga, "Attest now");
   await act(await menuOf(page, "olga"), "Remove second factor");
-  await act(await menuOf(page, "olga"), "Remove");
+  await agree(await begin(await menuOf(page, "olga"), "Remove"), "Remove", "end for good");
   await expect(row(page, "olga")).toHaveCount(0);
   await olga.close();
 });
@@ -42,6 +42,12 @@ test("a second invitation warns that the first, stronger one still works", async
     await finish(invitation, "Invite");
   }
   await expect(card(page, "Send this to twice")).toContainText("still makes twice an administrator");
+});
+
+test("an invitation for a name in use asks first", async ({ page, site }) => {
+  await logIn(page, site, "users");
+  await agree(await begin(page, "Invite", { Name: "operator" }), "Invite", "acts as operator");
+  await expect(card(page, "Send this to operator")).toBeVisible();
 });
 
 test("everyday pages use everyday words, and name the commands for servers", async ({ page, site }) => {

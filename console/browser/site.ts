@@ -92,6 +92,13 @@ export async function finish(dialog: Locator, label: string) {
   await expect(dialog).toHaveText([]);
 }
 
+/** Submits the dialog, expects the guard's question, and agrees to it. */
+export async function agree(dialog: Locator, label: string, question: string | RegExp) {
+  await button(dialog, label).click();
+  await expect(dialog.locator("[aria-live]")).toContainText(question);
+  await finish(dialog, `Yes, ${label.replace(/^./, (first) => first.toLowerCase())}`);
+}
+
 /** Clicks a button or link that downloads a file, and returns where the file was saved. */
 export async function download(page: Page, name: string) {
   const saving = page.waitForEvent("download");

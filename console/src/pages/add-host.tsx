@@ -205,6 +205,7 @@ function OpenTokens({ of }: { of: ListedToken[] }): VNode {
             title="Revoke this token?"
             tone="danger"
             needs={MANAGE}
+            statesEffect
             run={() => call("DELETE", `${TOKENS}/${step(one.id)}`)}
             done="Revoked the token."
           >

@@ -33,6 +33,7 @@ export function SecondFactor({ user }: { user: User }): VNode {
         <Action
           label="Remove second factor"
           needs={MANAGE}
+          statesEffect
           run={() => call("DELETE", path)}
           done={`Removed the second factor of ${user.name}.`}
         >
@@ -73,6 +74,7 @@ export function LoginPolicy({ users }: { users: User[] }): VNode {
                   label={isRequired ? "Make optional" : "Require"}
                   title={isRequired ? "Make the second factor optional?" : "Require a second factor?"}
                   needs={MANAGE}
+                  statesEffect
                   run={() => call("PUT", POLICY, { require_second_factor: !isRequired })}
                   done="Saved the login policy."
                 >

@@ -22,6 +22,7 @@ export function SignInProvider(): VNode {
             label="Log out everyone"
             title="Log out everyone who has signed in this way?"
             needs="Custos.ManageUsers"
+            statesEffect
             run={() => call("DELETE", `${SIGN_IN}/sessions`)}
             done="They must sign in again."
           >

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { asChange } from "../api/change";
+import { asChange, changeHeaders } from "../api/change";
 import { ApiError, call, reasonOf } from "../api/client";
 import type { Privilege } from "../api/types";
 import { updates } from "../state/live";
@@ -65,6 +65,7 @@ function Dialog({
   const [outlook, setOutlook] = useState<VNode | null>(null);
   const [error, setError] = useState("");
   const [question, setQuestion] = useState("");
+  const [isMadeInPart, setMadeInPart] = useState(false);
   const [busy, setBusy] = useState("");
   /** Every edit replaces this, so that the preview of an earlier state of the form is never shown. */
   const edit = useRef({ timer: 0 });
@@ -92,9 +93,17 @@ function Dialog({
     const given = new FormData(event.target as HTMLFormElement);
     setBusy("Working…");
     setError("");
+    async function work(): Promise<void> {
+      try {
+        await run(given, setBusy);
+      } catch (failure) {
+        // The guard may ask about a later call of the change, after an earlier one has got a number.
+        if ("Custos-Change" in changeHeaders()) setMadeInPart(true);
+        throw failure;
+      }
+    }
     try {
       const isConfirmed = !!question || (!!preview && !isPartialPreview);
-      const work = (): Promise<unknown> => run(given, setBusy);
       const { warnings, cautions } = await asChange(isConfirmed || !!statesEffect, work, question);
       dialog.current?.close();
       tell([done, ...(isConfirmed ? [] : warnings), ...cautions].join(" "));
@@ -127,7 +136,13 @@ function Dialog({
         )}
         <div class="stack" aria-live="polite">
           {outlook}
-          {question !== "" && <b>Nothing has changed yet.</b>}
+          {question !== "" && (
+            <b>
+              {isMadeInPart
+                ? "The first steps are done. The next one needs your consent."
+                : "Nothing has changed yet."}
+            </b>
+          )}
           {question !== "" &&
             question.split("\n").map((line) => (
               <p key={line} class="notice bad">
