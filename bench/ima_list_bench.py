@@ -56,7 +56,7 @@ def main() -> None:
         s.custos("image", "export", "--event-log", host["log"], "--name", "ima", "--out",
                  folder / "ima.json", "--ima-ignore", "/data")
         s.custos("image", "import", folder / "ima.json")
-        s.custos("image", "delete", "web")
+        s.custos("image", "delete", "web", "--yes")
         s.start_host("host-a")
         s.connect_hosts()
         print(f"{pathlib.Path(host['ima']).stat().st_size / (1 << 20):.0f} MiB, {entries + 1} entries")

@@ -205,7 +205,7 @@ def measure_guard(site: Site, hosts: int) -> None:
         times = []
         for _ in range(ROUNDS):
             began = time.monotonic()
-            done = stack.custos(*change.split(), check=False)
+            done = stack.custos(*change.split(), "--yes", check=False)
             times.append(time.monotonic() - began)
             if done.returncode != 0 or "may be affected" in done.stderr:
                 raise Failed(f"custos {change}: {done.stderr}")

@@ -27,7 +27,8 @@ class SmallSite(unittest.TestCase):
     def add_person(self, name, *options, folder=None):
         """Returns the path of the new certificate and key, without their endings."""
         folder = folder or self.folder
-        self.stack.custos("admin", "add", name, "--out-dir", folder, *options)
+        role = () if {"--read-only", "--role"} & set(options) else ("--role", "administrator")
+        self.stack.custos("admin", "add", name, "--out-dir", folder, *role, *options)
         return folder / name
 
     def connect(self, port, person=None):

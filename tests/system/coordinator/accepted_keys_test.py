@@ -29,7 +29,7 @@ class KeySite(SmallSite):
 
     def certify(self, name, folder, by=None):
         done = self.run_as(by, "cluster", "certificate", "--name", name, "--out-dir", self.folder / folder,
-                           "--node", self.stack.nodes["n1"]["url"])
+                           "--role", "administrator", "--node", self.stack.nodes["n1"]["url"])
         self.assertEqual(done.returncode, 0, done.stderr)
         return self.folder / folder / name
 
@@ -55,7 +55,7 @@ class KeySite(SmallSite):
 class Keys(KeySite):
     def test_the_list_has_each_key_with_its_maker_and_last_use(self):
         ann = self.add_person("ann")
-        cleo = self.log_in(self.run_as(ann, "admin", "token", "cleo").stdout, "laptop")
+        cleo = self.log_in(self.run_as(ann, "admin", "token", "cleo", "--role", "auditor").stdout, "laptop")
         again = self.run_as(None, "admin", "add", "ann", "--out-dir", self.folder / "x")
         self.assertNotEqual(again.returncode, 0)
         bob = self.add_person("bob")
@@ -69,21 +69,22 @@ class Keys(KeySite):
 
     def test_one_laptop_is_removed_without_its_owner(self):
         lost, kept = self.add_person("ann"), self.certify("ann", "second")
-        token = self.run_as(lost, "admin", "token", "thief").stdout
+        token = self.run_as(lost, "admin", "token", "thief", "--role", "administrator").stdout
         self.assertEqual(self.run_as(lost, "cluster", "token").returncode, 0)
         self.assertEqual(self.statuses(kept), ALLOWED)
-        self.assertIn("--yes", self.run_as(lost, "admin", "remove", "ann", "--key-id", key_id(lost)).stderr)
-        self.stack.custos("admin", "remove", "ann", "--key-id", key_id(lost)[:12])
+        self.assertIn("--force",
+                      self.run_as(lost, "admin", "remove", "ann", "--key-id", key_id(lost), "--yes").stderr)
+        self.stack.custos("admin", "remove", "ann", "--key-id", key_id(lost)[:12], "--yes")
         self.assertEqual((self.statuses(lost), self.statuses(kept)), (REFUSED, ALLOWED))
         self.assertEqual(list(self.keys_of("ann")), [key_id(kept)])
         self.assertRaisesRegex(Exception, "revoked", self.log_in, token, "thief")
         self.assertEqual(json.loads(self.call(self.node, "GET /cluster/v1/tokens")[1])["tokens"], [])
         self.assertIn("has access already", self.run_as(None, "admin", "token", "ann").stderr)
 
-        self.stack.custos("admin", "remove", "ann", "--key-id", key_id(kept))
+        self.stack.custos("admin", "remove", "ann", "--key-id", key_id(kept), "--yes")
         self.assertIn("is an administrator",
                       self.run_as(None, "admin", "token", "ann", "--role", "auditor").stderr)
-        new = self.log_in(self.stack.custos("admin", "token", "ann"), "new")
+        new = self.log_in(self.stack.custos("admin", "token", "ann", "--yes"), "new")
         self.assertEqual([self.statuses(one) for one in (lost, kept, new)], [REFUSED, REFUSED, ALLOWED])
 
     def test_no_record_passes_a_person_off_as_custos_or_shows_what_did_not_happen(self):
@@ -96,7 +97,7 @@ class Keys(KeySite):
         ann = self.add_person("ann")
         self.stack.stop("n1")
         self.assertIn("the nodes still accept",
-                      self.run_as(None, "admin", "remove", "ann", "--key-id", key_id(ann)[:8]).stderr)
+                      self.run_as(None, "admin", "remove", "ann", "--key-id", key_id(ann)[:8], "--yes").stderr)
         self.assertEqual(self.call(self.coordinator, "GET /api/custos/v1/clusters", person=ann)[0], 403)
         self.stack.start_node("n1")
         wait_for("the node learns of it", lambda: self.statuses(ann) == REFUSED)
@@ -106,25 +107,25 @@ class Keys(KeySite):
         spare = self.certify("coordinator", "spare", by=eve)
         self.run_as(eve, "user", "add", "bob", "--roles", "Auditor", "--password-file", self.secret_file())
         self.assertEqual(self.back_up(eve).returncode, 0)
-        warnings = self.run_as(None, "admin", "remove", "eve").stderr
+        warnings = self.run_as(None, "admin", "remove", "eve", "--yes").stderr
         for text in (f"custos admin remove coordinator --key-id {key_id(spare)[:12]}", "downloaded a backup",
                      "chose the password of bob"):
             self.assertIn(text, warnings)
         self.assertNotIn("no access any more", warnings)
-        self.stack.custos("admin", "remove", "coordinator", "--key-id", key_id(spare)[:12])
+        self.stack.custos("admin", "remove", "coordinator", "--key-id", key_id(spare)[:12], "--yes")
         self.assertEqual(self.statuses(spare), REFUSED)
         [own] = self.keys_of("coordinator")
         self.assertIn("uses this key",
-                      self.run_as(None, "admin", "remove", "coordinator", "--key-id", own).stderr)
+                      self.run_as(None, "admin", "remove", "coordinator", "--key-id", own, "--yes").stderr)
 
     def test_the_removal_of_a_user_names_what_outlives_them(self):
         s, secret = self.stack, self.secret_file()
         s.custos("user", "add", "eve", "--roles", "administrator", "--password-file", secret)
         for words in (("user", "add", "bob", "--roles", "Auditor", "--password-file", secret),
-                      ("admin", "add", "spare", "--out-dir", self.folder / "spare")):
+                      ("admin", "add", "spare", "--read-only", "--out-dir", self.folder / "spare")):
             s.custos("--user", "eve", "--user-password-file", secret, *words,
                      environment={"CUSTOS_CERT": "", "CUSTOS_KEY": ""})
-        warnings = self.run_as(None, "user", "remove", "eve").stderr
+        warnings = self.run_as(None, "user", "remove", "eve", "--yes").stderr
         for text in ("may have had too", "eve chose the password of bob", "admin remove spare --key-id"):
             self.assertIn(text, warnings)
 
@@ -191,8 +192,8 @@ class Keys(KeySite):
             self.assertFalse(self.keys_of("bob")[key_id(busy)]["has_lapsed"])
         self.assertEqual(self.statuses(idle), REFUSED)
         self.assertTrue(self.keys_of("ann")[key_id(idle)]["has_lapsed"])
-        self.assertEqual(self.statuses(self.add_person("ann", folder=self.folder / "new")), ALLOWED)
-        self.assertRegex(s.custos("admin", "policy", "--lapse-days", "0", check=False).stderr,
+        self.assertEqual(self.statuses(self.add_person("ann", "--yes", folder=self.folder / "new")), ALLOWED)
+        self.assertRegex(s.custos("admin", "policy", "--lapse-days", "0", "--yes", check=False).stderr,
                          f"work again now: ann {key_id(idle)[:12]}")
         self.assertEqual(self.statuses(idle), ALLOWED)
 
@@ -211,12 +212,12 @@ class SecondFactor(KeySite):
             {"owner": "admin", "key_id": key_id(s.admin / "admin"), "unlocked_until": 1}]}, coordinator)
         s.custos("admin", "list")
         guarded = (("backup", "create", "--out", self.folder / "b", "--passphrase-file", self.secret_file()),
-                   ("admin", "token", "ann"), ("cluster", "token", "--node", url),
+                   ("admin", "token", "ann", "--role", "auditor"), ("cluster", "token", "--node", url),
                    ("cluster", "certificate", "--name", "admin", "--node", url,
                     "--out-dir", self.folder / "c"),
                    ("user", "add", "bob", "--roles", "Auditor", "--password-file", self.secret_file()),
                    ("password", "--password-file", self.secret_file()),
-                   ("admin", "policy", "--second-factor", "off"))
+                   ("admin", "policy", "--second-factor", "off", "--yes"))
         for words in guarded:
             self.assertIn("custos admin unlock", self.run_as(None, *words).stderr, words)
         for line, body in (("PUT /cluster/v1/key-list", {"requires_code": False}),

@@ -45,7 +45,7 @@ class Administrators(unittest.TestCase):
         s = self.stack
         self.assertIn("role: auditor", self.add("ann", "--read-only"))
         self.assertEqual(stat.S_IMODE((self.folder / "ann.key").stat().st_mode), 0o600)
-        self.assertIn("role: administrator", self.add("bob"))
+        self.assertIn("role: administrator", self.add("bob", "--role", "administrator"))
         self.assertEqual(self.as_user("ann", "inventory", "list")[0], 0)
         self.assertTrue(self.accepted_at_node("ann"))
         code, said = self.as_user("ann", "provider", "create", "vault", "--native")
@@ -62,18 +62,18 @@ class Administrators(unittest.TestCase):
         self.assertIn("certificate_expires", known["ann"])
 
         for name, why in (("admin", "is you"), ("coordinator", "the coordinator itself")):
-            refused = s.custos("admin", "remove", name, check=False)
+            refused = s.custos("admin", "remove", name, "--yes", check=False)
             self.assertNotEqual(refused.returncode, 0)
             self.assertIn(why, refused.stderr)
-        s.custos("admin", "remove", "ann")
+        s.custos("admin", "remove", "ann", "--yes")
         self.assertNotEqual(self.as_user("ann", "inventory", "list")[0], 0)
         self.assertFalse(self.accepted_at_node("ann"))
-        self.assertEqual(self.as_user("bob", "admin", "remove", "admin")[0], 0)
+        self.assertEqual(self.as_user("bob", "admin", "remove", "admin", "--yes")[0], 0)
         self.assertNotEqual(s.custos("inventory", "list", check=False).returncode, 0)
 
     def test_changes_say_who_and_what(self):
         s = self.stack
-        self.add("bob")
+        self.add("bob", "--role", "administrator")
         s.custos("provider", "create", "disk", "--native")
         code, said = self.as_user("bob", "provider", "set", "disk", "--hosts", "web-1")
         self.assertEqual(code, 0, said)

@@ -166,7 +166,7 @@ class Callers(unittest.TestCase):
         status, body, _ = self.call(PRINCIPALS, "POST", {}, vmware_api_session_id=bob)
         self.assertEqual((status, body["error_type"]), (403, "UNAUTHORIZED"))
         self.assertIn("TrustedAdmin.ManageAttestingSSO", body["messages"][0]["default_message"])
-        s.custos("user", "remove", "bob", environment=user)
+        s.custos("user", "remove", "bob", "--yes", environment=user)
         self.assertEqual(self.call("/api/session", vmware_api_session_id=bob)[0], 401)
         self.assertEqual(self.call("/api/session", "DELETE", vmware_api_session_id=session)[0], 204)
         self.assertEqual(self.call("/api/session", vmware_api_session_id=session)[0], 401)

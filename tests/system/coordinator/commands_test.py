@@ -94,7 +94,8 @@ class Commands(JoinedSiteTest):
             return self.stack.run(self.binaries / "custos", *arguments, check=False,
                                   env={"XDG_CONFIG_HOME": str(self.folder), "CUSTOS_SITE": site}).returncode
         for site in "", "lab":
-            self.assertEqual(at(site, "login", self.custos("admin", "token", f"user{site}").strip()), 0)
+            token = self.custos("admin", "token", f"user{site}", "--role", "auditor").strip()
+            self.assertEqual(at(site, "login", token), 0)
         self.assertEqual([at(site, "host", "list") == 0 for site in ("", "lab", "other", "..")],
                          [True, True, False, False])
         overridden = self.stack.custos("--site", "unknown", "host", "list", check=False)

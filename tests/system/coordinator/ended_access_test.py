@@ -25,7 +25,7 @@ class EndedAccess(SmallSite):
 
     def invitation_from(self, user, name):
         session = {"vmware-api-session-id": json.loads(self.log_in(user)[1])}
-        body = {"name": name, "url": f"https://127.0.0.1:{self.coordinator}"}
+        body = {"name": name, "role": "administrator", "url": f"https://127.0.0.1:{self.coordinator}"}
         return json.loads(self.call(self.coordinator, "POST /api/custos/v1/login-tokens", body,
                                     headers=session)[1])["token"]
 
@@ -39,9 +39,10 @@ class EndedAccess(SmallSite):
         roles = "PUT /api/custos/v1/users/bob/roles"
         self.call(self.coordinator, roles, {"roles": ["Auditor"]})
         self.assertIn("has lost the right", self.use_invitation(first).stderr)
-        self.call(self.coordinator, roles, {"roles": ["TrustedAdmin"]})
+        self.call(self.coordinator, roles, {"roles": ["TrustedAdmin"]}, headers={"Custos-Confirm": "yes"})
+        file.write_text("another long password")
         self.assertIn("custos join-token revoke", self.stack.custos(
-            "user", "set-password", "bob", "--password-file", file, check=False).stderr)
+            "user", "set-password", "bob", "--password-file", file, "--yes", check=False).stderr)
         self.assertEqual(self.use_invitation(second).returncode, 0, "a script may change the password")
 
     def test_a_token_for_a_node_needs_an_administrator(self):
@@ -54,12 +55,12 @@ class EndedAccess(SmallSite):
     def test_a_name_that_the_nodes_have_forgotten_revives_no_certificate(self):
         lost = self.add_person("bob", "--read-only")
         issued = int(time.time())
-        self.stack.custos("admin", "remove", "bob")
+        self.stack.custos("admin", "remove", "bob", "--yes")
         # A restore from an earlier backup has the same effect.
         self.assertEqual(self.call(self.node, "DELETE /config/v1/withdrawals/bob")[0], 200)
         wait_for("the next second", lambda: time.time() >= issued + 1)
         self.stack.custos("cluster", "certificate", "--name", "bob", "--out-dir", self.folder / "new",
-                          "--node", self.stack.nodes["n1"]["url"])
+                          "--role", "administrator", "--node", self.stack.nodes["n1"]["url"])
         self.assertEqual([self.call(self.node, "GET /cluster/v1/status", person=one)[0]
                           for one in (lost, self.folder / "new/bob")], [403, 200])
 
@@ -85,10 +86,10 @@ class EndedAccess(SmallSite):
         s.custos("cluster", "certificate", "--name", "ann", "--role", "auditor", "--node", node["url"],
                  "--out-dir", self.folder / "second")
         keys = next(one["keys"] for one in s.custos_json("admin", "list") if one["name"] == "ann")
-        s.custos("admin", "remove", "ann", "--key-id",
+        s.custos("admin", "remove", "ann", "--yes", "--key-id",
                  next(key["id"] for key in keys if "last_used" not in key))
         self.assertEqual((statuses(ann), statuses(self.folder / "second/ann")), ([200, 200], [403, 403]))
-        s.custos("admin", "remove", "ann")
+        s.custos("admin", "remove", "ann", "--yes")
         self.assertEqual((statuses(ann), statuses(None)), ([403, 403], [200, 200]))
 
     def test_the_code_that_confirms_a_second_factor_does_not_log_in(self):

@@ -10,6 +10,7 @@ from small_site import SmallSite, code_of, main
 
 PASSWORD, SECRET, OTHER_SECRET = "twelve bytes and more", "A" * 32, "B" * 32
 ACCEPT, ACCOUNT = "POST /api/custos/v1/invitations", "/api/custos/v1/account"
+YES = {"Custos-Confirm": "yes"}
 
 
 def code(secret=SECRET, steps_ahead=0):
@@ -21,9 +22,10 @@ def proof(user, typed):
 
 
 class Invitations(SmallSite):
-    def invite(self, name, role="operator", person=None):
+    def invite(self, name, role="operator", person=None, headers=None):
         body = {"name": name, "role": role, "url": f"https://127.0.0.1:{self.coordinator}"}
-        status, answer = self.call(self.coordinator, "POST /api/custos/v1/login-tokens", body, person)
+        status, answer = self.call(self.coordinator, "POST /api/custos/v1/login-tokens", body, person,
+                                   headers)
         self.assertEqual(status, 201, answer)
         return json.loads(answer)["token"]
 
@@ -48,7 +50,7 @@ class Invitations(SmallSite):
         for used in token, second:
             self.assertEqual(self.try_token(used)[0], 403)
         revoked = self.invite("bob")
-        self.stack.custos("admin", "remove", "bob")
+        self.stack.custos("admin", "remove", "bob", "--yes")
         self.assertEqual(self.try_token(revoked)[0], 403)
 
     def test_the_account_survives_a_restart_and_ends_with_its_owner(self):
@@ -60,17 +62,18 @@ class Invitations(SmallSite):
         answer = self.call(self.coordinator, log_in, headers=proof("ann", PASSWORD + code(steps_ahead=1)))[1]
         session = {"vmware-api-session-id": json.loads(answer)}
         self.assertEqual(self.role_of(session), "operator")
-        self.stack.custos("admin", "remove", "ann")
+        self.stack.custos("admin", "remove", "ann", "--yes")
         self.assertIsNone(self.role_of(session))
         self.assertNotIn("ann", self.stack.custos("user", "list"))
 
     def test_a_new_invitation_replaces_a_lost_phone_or_adds_the_command_line(self):
         lost = self.accept(self.invite("ann"))
-        found = self.accept(self.invite("ann"), secret=OTHER_SECRET, code=code(OTHER_SECRET))
+        found = self.accept(self.invite("ann", headers=YES), secret=OTHER_SECRET, code=code(OTHER_SECRET))
         self.assertEqual((self.role_of(lost), self.role_of(found)), (None, "operator"))
-        self.assertIn("is an operator", self.stack.custos("admin", "token", "ann", check=False).stderr)
-        spare = self.invite("ann")
-        self.stack.run(self.stack.binaries / "custos", "login", self.invite("ann"),
+        self.assertIn("is an operator",
+                      self.stack.custos("admin", "token", "ann", "--role", "auditor", check=False).stderr)
+        spare = self.invite("ann", headers=YES)
+        self.stack.run(self.stack.binaries / "custos", "login", self.invite("ann", headers=YES),
                        env={"XDG_CONFIG_HOME": str(self.folder / "laptop")})
         self.assertIn("has a login already", self.try_token(spare)[1])
         self.assertEqual(self.role_of(found), "operator")
@@ -79,7 +82,8 @@ class Invitations(SmallSite):
         eve = self.add_person("eve")
         unused = self.invite("later", person=eve)
         self.accept(self.invite("sock", "administrator", eve))
-        self.assertIn("eve invited sock", self.stack.custos("admin", "remove", "eve", check=False).stderr)
+        self.assertIn("eve invited sock",
+                      self.stack.custos("admin", "remove", "eve", "--yes", check=False).stderr)
         self.assertEqual(self.try_token(unused)[0], 403)
 
     def test_a_session_alone_changes_no_credential_and_ends_only_its_own(self):
@@ -90,7 +94,7 @@ class Invitations(SmallSite):
         change, new = f"POST {ACCOUNT}/credentials", {"password": "another long password"}
         for headers in ann, proof("ann", PASSWORD):
             self.assertEqual(self.call(self.coordinator, change, new, headers=headers)[0], 401)
-        planted = self.invite("ann")
+        planted = self.invite("ann", headers=YES)
         with_code = proof("ann", PASSWORD + code(steps_ahead=1))
         self.assertEqual(self.call(self.coordinator, change, new, headers=with_code)[0], 201)
         self.assertEqual((self.role_of(ann), self.role_of(bob)), (None, "administrator"))

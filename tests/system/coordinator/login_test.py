@@ -34,8 +34,11 @@ class NewSite(unittest.TestCase):
     def token(self, *words):
         return self.stack.custos(*words).strip()
 
+    def invite(self, name):
+        return self.token("admin", "token", name, "--role", "administrator")
+
     def test_a_login_is_stored_once_and_flags_override_it(self):
-        token = self.token("admin", "token", "ann")
+        token = self.invite("ann")
         self.assertIn("is for `custos login`", self.stack.agent("web-1", "join", token, check=False).stderr)
         done = self.on_laptop("ann", "login", token)
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -49,19 +52,20 @@ class NewSite(unittest.TestCase):
 
         self.assertEqual(self.on_laptop("thief", "login", token).returncode, 77)
         self.assertEqual(list((self.folder / "thief/custos").iterdir()), [])
-        second = self.token("admin", "token", "bob")
+        second = self.invite("bob")
         self.assertEqual(self.on_laptop("ann", "login", second).returncode, 73)
         self.assertEqual(self.on_laptop("bob", "login", "https://127.0.0.1", second).returncode, 0)
         for name, why in (("ann", "has access already"), ("coordinator", "reserved"),
                           ("anonymous", "reserved"), ("a" * 65, "a certificate takes 64")):
-            self.assertIn(why, self.stack.custos("admin", "token", name, check=False).stderr)
+            refused = self.stack.custos("admin", "token", name, "--role", "administrator", check=False)
+            self.assertIn(why, refused.stderr)
 
     def test_a_removed_login_does_not_come_back(self):
-        used, spare = (self.token("admin", "token", "dan") for _ in range(2))
+        used, spare = (self.invite("dan") for _ in range(2))
         self.assertEqual(self.on_laptop("dan", "login", used).returncode, 0)
-        self.stack.custos("admin", "remove", "dan")
+        self.stack.custos("admin", "remove", "dan", "--yes")
         self.assertIn("revoked", self.on_laptop("dan-2", "login", spare).stderr)
-        self.assertEqual(self.on_laptop("dan-2", "login", self.token("admin", "token", "dan")).returncode, 0)
+        self.assertEqual(self.on_laptop("dan-2", "login", self.invite("dan")).returncode, 0)
         self.assertEqual(self.on_laptop("dan", "admin", "list").returncode, 77)
 
     def test_the_name_of_one_backup_is_not_taken_for_a_folder(self):
@@ -73,13 +77,13 @@ class NewSite(unittest.TestCase):
         s = self.stack
         for_hosts = self.token("host", "join-token")
         self.assertIn("custos-host join", self.on_laptop("x", "login", for_hosts).stderr)
-        token = self.token("admin", "token", "eve")
+        token = self.invite("eve")
         s.stop("coordinator")
         s.start_coordinator()
         listed, = [one for one in s.custos_json("join-token", "list") if one["for"] == "eve"]
         self.assertEqual((listed["kind"], listed["used"]), ("administrator", 0))
         self.assertNotEqual(s.custos("join-token", "revoke", listed["id"][:4], check=False).returncode, 0)
-        s.custos("join-token", "revoke", listed["id"])
+        s.custos("join-token", "revoke", listed["id"], "--yes")
         self.assertEqual(self.on_laptop("eve", "login", token).returncode, 77)
 
     def test_whoever_manages_only_the_inventory_cannot_touch_login_tokens(self):
@@ -87,8 +91,8 @@ class NewSite(unittest.TestCase):
         password = self.folder / "password"
         password.write_text("a long enough password")
         s.custos("user", "add", "clerk", "--roles", "NoTrustedAdmin", "--password-file", password)
-        self.on_laptop("shared", "login", self.token("admin", "token", "carl"))
-        self.token("admin", "token", "dora")
+        self.on_laptop("shared", "login", self.invite("carl"))
+        self.invite("dora")
         listed, = [one for one in s.custos_json("join-token", "list") if one["for"] == "dora"]
         clerk = ("shared", "--user", "clerk", "--user-password-file", password)
         self.assertNotIn("dora", self.on_laptop(*clerk, "join-token", "list").stdout)

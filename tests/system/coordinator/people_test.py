@@ -109,7 +109,7 @@ class People(unittest.TestCase):
         self.assertIn("custos login", self.with_password("bob", "password --password-file -", DENIED, "\nx"))
         for words in ("remove", "bob"), ("roles", "bob", "--set", "administrator"):
             self.assertIn("custos admin remove bob", s.custos("user", *words, check=False).stderr)
-        s.custos("admin", "remove", "bob")
+        s.custos("admin", "remove", "bob", "--yes")
         self.custos("another-bob", "login", self.token("bob", "administrator"))
         self.with_password("bob", code=DENIED)
 
@@ -117,18 +117,20 @@ class People(unittest.TestCase):
         wrong = self.token("hal", "administrator")
         warning = self.stack.custos("admin", "token", "hal", "--role", "auditor", check=False).stderr
         self.assertIn("still makes hal an administrator", warning)
-        self.stack.custos(*warning.split("`")[1].split()[1:])
+        self.stack.custos(*warning.split("`")[1].split()[1:], "--yes")
         self.custos("hal", "login", wrong, code=DENIED)
 
     def test_a_login_cannot_take_over_a_user_of_its_name(self):
         self.invite("root", "administrator")
         self.custos("root", "user", "add", "cleo", "--roles", "administrator", "--password-file", "-",
                     typed="another long password")
-        self.invite("cleo", "auditor")
+        invitation = ("admin", "token", "cleo", "--role", "auditor")
+        self.assertIn("Somebody has the name cleo", self.custos("root", *invitation, code=64))
+        self.custos("cleo", "login", self.custos("root", *invitation, "--yes").strip())
         self.assertIn("a separate user", self.custos("cleo", "password", "--password-file", "-", code=1,
                                                      typed=PASSWORD))
         self.assertIn("custos user list", self.stack.custos("admin", "list", check=False).stderr)
-        removal = self.stack.custos("admin", "remove", "cleo", check=False).stderr
+        removal = self.stack.custos("admin", "remove", "cleo", "--yes", check=False).stderr
         self.assertIn("custos user remove cleo", removal)
         self.assertNotIn("no access", removal)
 
@@ -137,7 +139,7 @@ class People(unittest.TestCase):
         self.invite("dan", "administrator")
         self.assertNotIn("secret", self.set_password("dan"))
         self.assertIn("lock you out", self.with_password("dan", "user require-second-factor on", 1))
-        self.addCleanup(s.custos, "user", "require-second-factor", "off")
+        self.addCleanup(s.custos, "user", "require-second-factor", "off", "--yes")
         self.assertIn("dan has no second factor",
                       s.custos("user", "require-second-factor", "on", check=False).stderr)
         self.restart()
@@ -149,13 +151,13 @@ class People(unittest.TestCase):
         self.with_password("dan", suffix=used)
         self.restart()
         self.with_password("dan", suffix=used, code=DENIED)
-        replaced = s.custos_json("user", "second-factor", "dan")["secret"]
+        replaced = s.custos_json("user", "second-factor", "dan", "--yes")["secret"]
         self.with_password("dan", suffix=code_of(replaced))
         self.assertNotRegex(s.custos("audit", "export") + s.log_of("coordinator") + s.custos("user", "list"),
                             f"{secret}|{replaced}")
         self.with_password("dan", code=DENIED)
-        s.custos("user", "require-second-factor", "off")
-        s.custos("user", "second-factor", "dan", "--remove")
+        s.custos("user", "require-second-factor", "off", "--yes")
+        s.custos("user", "second-factor", "dan", "--remove", "--yes")
         self.with_password("dan")
 
     def test_a_lost_second_factor_is_replaced_on_the_stopped_coordinator(self):
@@ -182,7 +184,7 @@ class People(unittest.TestCase):
         sites = json.loads(self.custos("fay", "--json", "login", "--list"))
         self.assertEqual([one["site"] for one in sites], ["", "lab"])
         self.assertIn("login --list", self.custos("fay", "--site", "lap", "status", code=64))
-        self.stack.custos("admin", "remove", "fay")
+        self.stack.custos("admin", "remove", "fay", "--yes")
         self.custos("fay", "role", "privileges", code=DENIED)
         self.assertIn("start quarantines", self.custos("fay", "role", "privileges", "--site", "lab"))
 

@@ -44,7 +44,7 @@ class Site(unittest.TestCase):
         self.assertIn("member of fleet", joined.stderr)
         (s.folder / "password").write_text("a long password of ann\n")
         s.custos("user", "add", "ann", "--roles", "Auditor", "--password-file", s.folder / "password")
-        login_token = s.custos("admin", "token", "bob").strip()
+        login_token = s.custos("admin", "token", "bob", "--role", "administrator").strip()
         self.group.join("c2")
         self.group.join("c3")
         self.assertEqual(self.group.wait_voters(("c1", "c2", "c3")), "c1")
@@ -65,13 +65,14 @@ class Site(unittest.TestCase):
         s.run(s.binaries / "custos", "login", self.group.url("c2").replace("127.0.0.1", "localhost"),
               login_token, env=bob)
         self.assertIn("ann", s.run(s.binaries / "custos", "user", "list", env=bob).stdout)
-        self.assertIn("coordinator c1", self.at("c2", "audit", "verify", "--site"))
-        self.assertIn("ann", self.at("c2", "audit", "changes"))
+        for command, text in ("verify", "coordinator c1"), ("changes", "ann"):
+            read = self.at("c2", "audit", command, check=False)
+            self.assertEqual((read.returncode, text in read.stdout), (69, True), read.stderr)
         self.assertIn("c1 is AWAY", self.at("c2", "status", check=False).stdout)
 
         self.group.join("c4", through="c2")
         self.group.wait_voters(("c2", "c3", "c4"))
-        self.at("c4", "coordinator", "remove", "c1")
+        self.at("c4", "coordinator", "remove", "c1", "--yes")
         self.assertNotIn("c1", self.at("c4", "coordinator", "list"))
         s.stop("c2")
         wait_for("bob's login finds another coordinator",
@@ -84,7 +85,7 @@ class Site(unittest.TestCase):
         s.start_host("web-1", managed=False)
         wait_for("the agent answers", s.hosts["web-1"]["socket"].exists)
         host_token = s.custos("host", "join-token").strip()
-        login_token = s.custos("admin", "token", "bob").strip()
+        login_token = s.custos("admin", "token", "bob", "--role", "administrator").strip()
         self.group.join("c2")
         self.group.join("c3")
         self.group.wait_voters(("c1", "c2", "c3"))
@@ -101,7 +102,7 @@ class Site(unittest.TestCase):
 
     def test_a_command_of_a_stored_login_waits_for_a_takeover(self):
         s = self.stack
-        token = s.custos("admin", "token", "bob").strip()
+        token = s.custos("admin", "token", "bob", "--role", "administrator").strip()
         self.group.join("c2")
         self.group.join("c3")
         active = self.group.wait_voters(("c1", "c2", "c3"))

@@ -160,7 +160,8 @@ class FullDisk(unittest.TestCase):
     def test_a_coordinator_goes_on_when_there_is_room(self):
         s = self.stack
         login = {"XDG_CONFIG_HOME": str(self.folder / "ann")}
-        s.run(s.binaries / "custos", "login", s.custos("admin", "token", "ann").strip(), env=login)
+        token = s.custos("admin", "token", "ann", "--role", "auditor").strip()
+        s.run(s.binaries / "custos", "login", token, env=login)
         servers = self.folder / "ann/custos/context/servers.json"
         known = json.loads(servers.read_text())
         known["coordinators"].append(f"https://127.0.0.1:{free_ports(1)}")

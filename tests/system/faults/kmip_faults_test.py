@@ -164,10 +164,11 @@ class KeyServerFaults(unittest.TestCase):
         s.create_provider("switched", "--mode", "local", ports=[self.well.port])
         made = {"ciphertext": self.ask("switched").json()["ciphertext"]}
         switch = ("provider", "set", "switched", "--mode", "remote")
-        self.assertIn("will lose the keys of switched", s.custos(*switch, check=False).stderr)
+        self.assertEqual(s.custos(*switch, check=False).returncode, 64)
+        self.assertIn("will lose the keys of switched", s.custos(*switch, "--yes", check=False).stderr)
         self.assertNotEqual(self.ask("switched", "decrypt", made).status, 200)
         self.assertNotIn("warning", s.custos(*switch, check=False).stderr)
-        s.custos("undo", s.custos_json("undo")[0]["number"])
+        s.custos("undo", s.custos_json("undo")[0]["number"], "--yes")
         wait_for("the key opens again", lambda: self.ask("switched", "decrypt", made).status == 200)
 
     # ---- what servers answer ------------------------------------------------------------------

@@ -177,7 +177,7 @@ class FipsMode(unittest.TestCase):
         self.assertEqual(refused.status, 401, refused.body)
         self.assertIn("FIPS mode", refused.body)
         self.assertEqual(log_in("unknown").json()["messages"], refused.json()["messages"])
-        s.custos("user", "set-password", "alice", "--password-file", self.secret)
+        s.custos("user", "set-password", "alice", "--password-file", self.secret, "--yes")
         self.assertEqual(log_in("alice").status, 201)
         self.assertEqual(log_in("alice", "short").status, 401)
 
