@@ -8,6 +8,7 @@
 #include "actors/coordinator/keys/unowned_keys.hpp"
 #include "actors/coordinator/people/credentials.hpp"
 #include "actors/coordinator/people/key_list_calls.hpp"
+#include "actors/coordinator/people/key_list_closing.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/servers/open_enrolment.hpp"
 #include "actors/coordinator/status/finding_board.hpp"
@@ -98,6 +99,7 @@ void rounds::run() {
   start_reading(in_, sample_host_states(in_));
   start_on_actor(in_, repeat_withdrawal(in_.own->connection_name));
   start_on_actor(in_, repeat_listed_withdrawals());
+  start_on_actor(in_, close_due_key_lists(in_));
   start_reading(in_, follow_rekey(in_));
   start_on_actor(in_, close_unneeded_enrolments(in_));
   if (++count_ % rounds_per_retirement == 0)

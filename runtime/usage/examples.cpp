@@ -488,11 +488,11 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
 # custos role remove
   custos role remove images
 # custos admin
-  custos admin add ann
+  custos admin add ann --role operator
   custos admin list
 # custos admin add
-  custos admin add ann --out-dir ~/custos
-  custos admin add bob --read-only
+  custos admin add ann --role administrator --out-dir ~/custos
+  custos admin add bob --role auditor
 # custos admin token
   custos admin token ann --role operator
 # custos admin list
