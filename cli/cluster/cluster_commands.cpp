@@ -301,10 +301,11 @@ struct certificate_arguments {
 };
 
 /// Returns the role that the name has, or nullopt for a new name.
-result<std::optional<std::string>> current_role(session& s, const std::string& node,
+result<std::optional<std::string>> current_role(const session& s, const std::string& node,
                                                 const std::string& name) {
+  session lookup(s.options()); // Its 404 must not turn a later usage error into a refusal.
   const auto stored = protocol::decoded<protocol::stored_document>(
-      s.ask_node(node, "GET", "/config/v1/principals/" + segment(name)));
+      lookup.ask_node(node, "GET", "/config/v1/principals/" + segment(name)));
   if (stored)
     return std::optional(json::text_of(stored->object, cluster::member_name(&principal::may)));
   if (stored.failure().code != errc::not_found)
