@@ -1,5 +1,7 @@
 #include "cli/earlier/old_coordinator_keys.hpp"
 
+#include "cli/impact/announcement.hpp"
+
 namespace custos::cli {
 
 namespace {
@@ -12,9 +14,10 @@ result<void> withdraw_old_keys(session& s) {
 } // namespace
 
 void add_withdraw_old_keys_command(command_set& commands, CLI::App* group) {
-  commands.command(group, "withdraw-old-keys",
-                   "Withdraw the keys of coordinators that were lost or removed before the upgrade",
-                   withdraw_old_keys);
+  add_yes_flag(commands.command(
+      group, "withdraw-old-keys",
+      "Withdraw the keys of coordinators that were lost or removed before the upgrade",
+      withdraw_old_keys));
 }
 
 } // namespace custos::cli

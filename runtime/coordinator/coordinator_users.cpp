@@ -3,38 +3,16 @@
 #include "actors/audit/audit_log.hpp"
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/people/accounts.hpp"
+#include "adapters/process/consent.hpp"
 #include "adapters/process/password_input.hpp"
-#include "adapters/text/strings.hpp"
 #include "runtime/coordinator/group/data_folder.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <cstdlib>
 #include <filesystem>
 #include <iostream>
-#include <unistd.h>
 
 namespace custos::runtime {
-
-namespace {
-
-/// Passes with --yes or CUSTOS_YES=1, or if a person at a terminal agrees.
-result<void> agree_on_new_password(bool yes, const std::string& effect) {
-  const char* const variable = std::getenv("CUSTOS_YES");
-  if (yes || (variable != nullptr && std::string_view(variable) == "1"))
-    return {};
-  if (::isatty(STDIN_FILENO) != 0) {
-    std::cerr << effect << " Type yes to continue:\n";
-    std::string answer;
-    std::getline(std::cin, answer);
-    if (text::lower_case(text::trimmed(answer, " \t\r")) == "yes")
-      return {};
-  }
-  return field_error(errc::invalid_argument, "--yes",
-                     effect + " Nothing has changed. To proceed, add --yes");
-}
-
-} // namespace
 
 offline_user_commands::offline_user_commands(program& app) {
   auto* const group = app.app().add_subcommand(
@@ -88,9 +66,9 @@ result<void> offline_user_commands::change(const std::string& data_dir) const {
     if (is_same && (adds ? std::ranges::is_permutation(known->roles, roles_) : !factor))
       return {};
     if (!adds)
-      CUSTOS_CHECK(agree_on_new_password(yes_, "This ends the current password " +
-                                                   std::string(factor ? "and second factor " : "") +
-                                                   "of " + name_ + "."));
+      CUSTOS_CHECK(require_consent(yes_, "This ends the current password " +
+                                             std::string(factor ? "and second factor " : "") +
+                                             "of " + name_));
   }
   CUSTOS_TRY(auto log, audit::audit_log::open(directory / "audit", now));
   auto done = adds ? users->add({name_, roles_, std::move(record), now, now, false, factor})

@@ -1,5 +1,6 @@
 #include "actors/coordinator/earlier/dated_certificates.hpp"
 
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/people/credentials.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
 #include "messages/protocol/earlier/certificate_successor.hpp"
@@ -41,6 +42,9 @@ async<reply> withdraw_old_keys(const rooms& in, call& c) {
     if (std::ranges::count(ended.dated_keys, one.key_id) == 0)
       ended.dated_keys.push_back(one.key_id);
   }
+  if (!std::ranges::is_permutation(coordinator_withdrawal(in).dated_keys, ended.dated_keys))
+    CUSTOS_CO_CHECK(require_consent(c, "This ends every coordinator's certificate from an earlier "
+                                       "release, except those of this group."));
   CUSTOS_CO_TRY(const auto warnings, co_await withdraw_everywhere(in, ended, "the old keys"));
   co_return c.reports(warnings);
 }

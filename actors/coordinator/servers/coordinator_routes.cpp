@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/changes/consent.hpp"
 #include "actors/coordinator/earlier/dated_certificates.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
@@ -89,6 +90,11 @@ async<reply> join_group(const rooms& in, call& c) {
 async<reply> remove_coordinator(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto* const group, group_of(in));
   const auto leaving = coordinator_named(group->status(), c.at("name"));
+  if (leaving && !leaving->is_active)
+    CUSTOS_CO_CHECK(require_consent(
+        c,
+        "The removal of the coordinator " + leaving->name +
+            " cannot be undone, and ends its key and the logins that were made for its server."));
   // The group may refuse to lose a member that answers. Any other loses its key first, so that an
   // interrupted call can be repeated.
   const bool may_be_refused = !leaving || leaving->answers;
