@@ -1,9 +1,10 @@
 """What must hold after every step. steps/advice.py checks the advice in refusals."""
 
+import json
 import re
 
 from rig.callers import API, AUTHORITY, COORDINATOR_PORT, NODE_PORT
-from world import Violation, base64url
+from world import CONSENT, Violation, base64url
 
 ATTEMPTS_IN_A_FAULT = 3
 RELEASE = re.compile(rb'"action":"key\.(?:decrypt|generate)".*"outcome":"ok".*key-id=(\w+)')
@@ -119,11 +120,37 @@ def open_keys(w):
             for key in w.model.keys if w.model.may_open(w.model.machines[name], key)]
 
 
-def check_warnings(w, before, was_strict):
-    """A change that costs a host a key names the host or the key. On a strict site, it asks first."""
+def check_refusal(w, records):
+    """A command that lacked consent has written nothing, and every key and certificate works as before.
+    `records` are those that the nodes have made meanwhile."""
+    if w.is_earlier:
+        return
+    for record in map(json.loads, records):
+        is_for_person = '"for":' in record.get("detail", "") or record["actor"] == w.actor.split("#")[0]
+        if record["action"].startswith("config.") and record["outcome"] == "ok" and is_for_person:
+            raise Violation("a refused step has changed the site", f"{w.answers[-1][0]}: {record}")
+    try:
+        check_keys(w)
+        check_credentials(w)
+    except Violation as wrong:
+        raise Violation("a refused step has changed the site", f"{w.answers[-1][0]}: {wrong}") from None
+
+
+def check_consent(w, config_before, open_before):
+    """Without consent, a step takes no key except by a quarantine, and lifts no restriction."""
+    if w.is_earlier or any(CONSENT.search(line) for line, _ in w.answers):
+        return
+    lost = [f"{host} has lost {key}" for machine, host, key in open_before
+            if key in w.model.keys and w.model.may_open(w.model.machines[machine], key) is False and
+            not w.config.is_quarantined(host, w.model.machines[machine].tpm)]
+    if effects := lost + w.config.lifted_since(config_before):
+        w.complain("a step needs no consent", f"{w.answers[-1][0]}: {', '.join(effects)}")
+
+
+def check_warnings(w, before):
+    """A change that costs a host a key names the host or the key."""
     typed = " ".join(line for line, _ in w.answers)
-    shown = " ".join(answer.text for _, answer in w.answers if not (was_strict and answer) or
-                     "--yes" in typed)
+    shown = " ".join(answer.text for _, answer in w.answers)
     for machine, host, key in before:
         if key in w.model.keys and w.model.may_open(w.model.machines[machine], key) is False:
             is_warned = re.search(rf"{host}\b.*\b(lose|fail|be refused|no longer)|(lose|affects)\b.*{host}",
@@ -137,7 +164,8 @@ def check_warnings(w, before, was_strict):
 
 
 def check_audit_log(w):
-    w.node_records = w.servers.new_records()
+    w.read_records()
+    w.node_records, w.unread_records = w.unread_records, []
     for line in w.node_records:
         if found := RELEASE.search(line):
             w.releases[found[1].decode()] -= 1
@@ -191,8 +219,7 @@ def _wrong_status(w, status):
     if not attested <= fleet["hosts"].get("attested", 0) <= admitted or sum(fleet["hosts"].values()) != len(
             w.config.members):
         return f"it counts {fleet['hosts']}, but {attested} of {len(w.config.members)} are attested"
-    if cluster["open_enrolment"] or cluster.get("strict_changes", False) != w.config.settings.get("strict",
-                                                                                                  False):
+    if cluster["open_enrolment"]:
         return f"its settings are wrong: {cluster}"
     if {one["provider"] for one in cluster["key_providers"]} != {"root", *w.config.providers}:
         return f"it has the providers {cluster['key_providers']}"

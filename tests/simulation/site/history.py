@@ -2,6 +2,7 @@
 own, with the order as JSON on standard input. It prints the outcome as JSON."""
 
 import collections
+import functools
 import importlib
 import json
 import os
@@ -78,7 +79,8 @@ def take_step(w, line):
     checks.check_credentials(w)
     checks.check_audit_log(w)
     if one.right:
-        checks.check_warnings(w, open_before, before.settings.get("strict"))
+        checks.check_warnings(w, open_before)
+        checks.check_consent(w, before, open_before)
     checks.check_lists(w)
     check_reading_advice(w)
     remember_refusal(w)
@@ -102,6 +104,7 @@ def run(order):
              for name in ("stock", "binaries", "upgrade", "plug_in")}
     enter_folder(order["folder"], order["stock"])
     w = World(**paths, is_earlier=order["is_earlier"], patience=order["patience"])
+    w.check_refusal = functools.partial(checks.check_refusal, w)
     w.servers.clock.update(order["environment"])
     lines, skipped, effects, actions, findings, routes = [], [], collections.Counter(), set(), [], {}
 

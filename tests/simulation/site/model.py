@@ -172,6 +172,26 @@ class Config:
         # A key server keeps its keys, whatever the site forgets.
         return not (provider.mode == "remote" and key.is_local) and usable
 
+    def lifted_since(self, before):
+        """Returns a phrase for each restriction of an earlier state that has ended, which needs consent."""
+        def in_quarantine(config):
+            return {*NOTHING.union(*config.quarantines.values()),
+                    *(host.tpm for host in config.hosts.values() if host.is_removed)}
+
+        lifted = [f"{what} of {name} has ended" for what, names in (
+            ("the quarantine", in_quarantine(before) - in_quarantine(self)),
+            ("the denial", set(before.denials) - set(self.denials)),
+            ("the revocation", set(before.revoked) - set(self.revoked))) for name in sorted(names)]
+        lifted += [f"a withdrawal from {label} has ended" for label, image in self.images.items()
+                   if label in before.images and before.images[label].withdrawn - image.withdrawn]
+        for name, now in self.providers.items():
+            then = before.providers.get(name, now)
+            if (then.hosts | then.groups and not now.hosts | now.groups) or (then.images and not now.images):
+                lifted.append(f"a rule of {name} has ended")
+            if then.owner != "shared" and now.owner not in (then.owner, "host"):
+                lifted.append(f"{name} shares its new keys")
+        return lifted
+
     def move_name(self, old, new=None, before=None):
         """Groups and access rules follow a rename. Without `new`, they only lose the name. The undo of a
         rename leaves the entries that were there `before` it."""

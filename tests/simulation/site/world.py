@@ -14,13 +14,14 @@ from machines import PATH
 from model import Machine, Model, Provider
 from rig.callers import API, AUTHORITY, NODE_PORT, Answer, Caller
 from rig.agents import Agent, Board, read_volume
-from rig.backups import Backups
+from rig.backups import SECRET_FILE, Backups
 from rig.servers import Servers
 from stack import Failed, wait_for
 
 MACHINES = ("m1", "m2", "m3", "m4")
 OPERATOR = "operator"
-WRONG_OPTIONS, BAD_INPUT, INTERNAL_ERROR = 64, 65, 70
+WRONG_OPTIONS, BAD_INPUT, INTERNAL_ERROR, UNFINISHED = 64, 65, 70, 75
+CONSENT = re.compile(r"--yes|Custos-Confirm: yes")
 TOKEN = re.compile(r"[\w-]{90,}")
 UNKNOWN_WORDS = re.compile(r"--help` for more information|is not a command|no command")
 
@@ -68,6 +69,7 @@ class Kept:
     rekeys: int = 0
     restored: bool = False
     has_open_list: bool = False  # Keys that the site does not know may get in.
+    has_stored_secret: bool = False  # A server may have the recovery secret, which a rekey then replaces.
     lost_records: bool = False  # An audit log was lost or rolled back, which the report may show.
     needs_a_backup: bool = False  # Restored primary keys are not confirmed.
     stolen_primaries: set = dataclasses.field(default_factory=set)  # Those that a rekey has yet to delete.
@@ -91,12 +93,14 @@ class World:
         self.callers = {OPERATOR: Caller(home=self.folder / ".config")}
         self.actor, self.uses_api = OPERATOR, False
         self.is_choosing = False  # A replay may also take steps that a seed would not choose.
-        self.kept = Kept(has_open_list=is_earlier)
+        self.kept = Kept(has_open_list=is_earlier, has_stored_secret=is_earlier)
         self.changes = {}  # The number of a change -> the configuration before and after it, and its right.
         self.transcript, self.commands = [], set()
         self.answers = []  # The commands of the current step, with their answers.
         self.releases = collections.Counter()  # Releases of keys that the audit logs have not shown yet.
         self.node_records = []  # The lines that the last step has added to the logs of nodes.
+        self.unread_records = []  # Those that the current step has added so far.
+        self.check_refusal = lambda records: None  # This is called after a refusal for lack of consent.
         self.findings = []
 
     @property
@@ -111,12 +115,16 @@ class World:
     def set_up(self):
         self.servers.up()
         self.servers.add("n1")
-        made = self.on_server("n1", "custos --json init prod --node-key file")
+        made = self.on_server("n1", f"custos --json init prod --node-key file {self.new_secret_option()}")
         self.custos("login " + made.json["login_token"], must=True)
         [primary] = self.primary_keys("disk")
         self.config.providers["disk"] = Provider((primary,), primary)
         self.custos("provider set disk --calls-per-second 100000", must=True)
         self.backups.collect(self.servers)
+
+    def new_secret_option(self):
+        """Names a file for a new recovery secret. An earlier release chooses the file itself."""
+        return "" if self.is_earlier else f"--secret-file {SECRET_FILE}-{next(self.numbers)}"
 
     def role_of(self, credential):
         return "administrator" if credential == OPERATOR else self.config.people[credential.split("#")[0]]
@@ -168,13 +176,21 @@ class World:
             self.eventually("a cut-off coordinator stays healthy", lambda: bool(
                 self.callers[OPERATOR].call(self.model.fault[1], "GET", "/healthz")) and self.model.fault[1])
         actor = "" if self.actor == OPERATOR else f"  # as {self.actor}"
+        self.read_records()
         answer = self._record(f"custos {words}{actor}", self.run(command, self.actor))
         if answer.code in (WRONG_OPTIONS, BAD_INPUT) and "--yes" in answer.err:
+            self.check_refusal(self.read_records())
             answer = self._record(f"custos {words} --yes{actor}", self.run([*command, "--yes"], self.actor))
         return self.require(answer, must)
 
     def was_confirmed(self):
-        return "--yes" in self.answers[-1][0]
+        return bool(CONSENT.search(self.answers[-1][0]))
+
+    def read_records(self):
+        """Returns the lines that the logs of the nodes have gained since the last call."""
+        lines = self.servers.new_records()
+        self.unread_records += lines
+        return lines
 
     def look(self, words):
         """Runs a command that only reads, as the operator and without a record."""
@@ -182,7 +198,10 @@ class World:
 
     def call(self, method, path, body=None, must=False):
         """Calls the API as the current actor, and confirms the change if the site asks for that."""
+        self.read_records()
         for headers in {}, {"Custos-Confirm": "yes"}:
+            if headers:
+                self.check_refusal(self.read_records())
             answer = self.callers[self.actor].call(self.server, method, path, body, headers=headers)
             options = [f"--header '{name}: {value}'" for name, value in headers.items()]
             options += [] if body is None else [f"--json '{json.dumps(body)}'"]

@@ -10,7 +10,8 @@ from bound_site import BIND, BUILD_INITRAMFS, GET_KEY, HOURLY_TIMERS, BoundSiteT
 from release.released_site import HOST, LAPTOP, SERVERS
 
 WARNING, CRITICAL, UNKNOWN = 1, 2, 3
-SECRET = ".config/custos/backup-passphrase"
+SECRET = "secret"
+STORED_SECRET = ".config/custos/backup-passphrase"  # A script of 0.3.0 left it there.
 METRICS = "curl --silent http://127.0.0.1:7441/metrics"
 
 
@@ -34,6 +35,11 @@ class Findings(BoundSiteTest):
             self.wait_result(LAPTOP, f"custos status {options}", lambda done: (
                 done.returncode == min(exit_code, 1) and codes_named_by(done) == set(codes)))
         return checked
+
+    def test_a_site_is_healthy_right_after_the_six_steps(self):
+        self.set_up_new_site()
+        for name in LAPTOP, "n1":
+            self.run_on(name, "custos status")
 
     def test_only_a_stored_backup_counts_and_every_view_shows_a_failed_night(self):
         self.set_up_new_site()
@@ -102,7 +108,8 @@ class Findings(BoundSiteTest):
         self.site.renew(*SERVERS)
         for path in ("backups", "secret"):
             self.copy(LAPTOP, path, "n1")
-        self.run_on("n1", "custos restore backups --passphrase-file secret --address n1.example.org")
+        self.run_on("n1", "custos restore backups --passphrase-file secret --address n1.example.org "
+                          "--take-over --node-key file")
         self.wait_success(HOST, "custos-host attest")
         self.wait_result(HOST, GET_KEY, lambda done: "primary key" in done.stderr)
 
@@ -117,7 +124,7 @@ class Findings(BoundSiteTest):
 
         self.run_on(LAPTOP, "custos backup restore-object later/*-cluster.* provider/disk "
                             "--passphrase-file secret; custos backup create")
-        self.run_on("n1", "custos backup enable --replace; custos backup daily")  # The lost n1 had it.
+        self.run_on("n1", "custos backup daily")
         self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
         self.wait_check(0)
         self.assertEqual(self.site.custos(f"provider why disk {HOST}")["opens_its_keys"], "yes")
@@ -138,7 +145,7 @@ class Findings(BoundSiteTest):
         self.wait_success(HOST, GET_KEY)
         self.wait_check(0)
         self.run_on(LAPTOP, "custos host-group create db --hosts other")
-        self.run_on(LAPTOP, "custos provider set fresh --owner group:db")
+        self.run_on(LAPTOP, "custos provider set fresh --owner group:db --yes")
         why = self.run_on(LAPTOP, f"custos provider why fresh {HOST}")
         self.assertIn("is not in the host group db", why.stdout)
 
@@ -198,27 +205,24 @@ class Findings(BoundSiteTest):
         self.run_on("n1", f"custos backup rehearse --passphrase-file {SECRET}")
         self.wait_check(0)
 
-    def test_a_replaced_secret_on_a_server_is_not_taken_for_the_current_one(self):
+    def test_a_secret_on_a_server_is_found_until_it_is_replaced_and_moved(self):
         def secrets_seen_on(name):
             status = json.loads(self.run_on(name, "custos --json status", check=False).stdout)
             return [one["code"] for one in status["findings"] if one["topic"] == "Backup secret"]
 
         def assert_secrets(*codes):
-            self.assertCountEqual(secrets_seen_on("n1"), codes)
+            self.assertEqual(secrets_seen_on("n1"), list(codes))
             self.run_on("n1", "custos backup daily")
-            self.assertCountEqual(secrets_seen_on(LAPTOP), codes)
+            self.assertEqual(secrets_seen_on(LAPTOP), list(codes))
 
         self.set_up_new_site()
+        assert_secrets()
+        self.run_on("n1", f"cp -p {SECRET} {STORED_SECRET}")
         assert_secrets("secret-on-server")
-        self.run_on(LAPTOP, "custos backup enable --replace")
-        self.assertEqual(secrets_seen_on(LAPTOP), ["former-secret-on-server"])
-        assert_secrets("former-secret-on-server")
-        self.assertIn("opens this backup too", self.run_on("n1", "custos backup create").stderr)
-        self.assertNotIn("opens this backup too", self.run_on("n1", "custos backup enable --replace").stderr)
-        assert_secrets("secret-on-server", "former-secret-on-server")
-        self.run_on("n1", f"rm {SECRET}")
-        assert_secrets("former-secret-on-server")
-        self.run_on("n1", f"rm {SECRET}*")
+        self.run_on(LAPTOP, "custos backup enable --replace --secret-file new-secret --yes")
+        self.wait_check(WARNING, "secret-on-server")  # It still opens the earlier backups.
+        assert_secrets("secret-on-server")
+        self.run_on("n1", f"rm {STORED_SECRET}")
         assert_secrets()
 
     def test_retire_check_sees_a_copy_that_the_agent_cannot_rewrap(self):

@@ -8,7 +8,8 @@ import shutil
 CLUSTER_FILES = "*-cluster.custos-backup"
 ON_LAPTOP = ("backup-*", "custos-backups", ".config/custos/backups")
 ON_SERVERS = ("var/backups/custos", "root/custos-backups")
-RECOVERY_SECRET = ".config/custos/backup-passphrase"
+SECRET_FILE = "recovery-secret"
+SECRETS = (f"{SECRET_FILE}-*", ".config/custos/backup-passphrase")  # An earlier release makes the second.
 
 
 @dataclasses.dataclass
@@ -32,8 +33,8 @@ class Backups:
             shutil.copy(file, self.newest.file)
             self.newest.time = os.path.getmtime(file) + servers.days * 86400
             for home in self.folder, *(root / "root" for root in roots):
-                if (secret := home / RECOVERY_SECRET).exists() and secret.read_text() not in self.secrets:
-                    self.secrets.append(secret.read_text())
+                stored = {secret.read_text() for pattern in SECRETS for secret in home.glob(pattern)}
+                self.secrets += sorted(stored - set(self.secrets))
         self.seen = set(found)
 
     def opens(self, w, ciphertext, context):

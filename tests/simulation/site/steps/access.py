@@ -86,12 +86,3 @@ def put_provider(w, name):
 def set_token_life(w, seconds):
     return w.change(f"trust settings --token-life-seconds {seconds}", "PUT",
                     f"{AUTHORITY}/configuration/settings/settings", {"token_life_s": int(seconds)}, must=True)
-
-
-@step(0.7, lambda w: each(("false", "true")), "all")
-def set_strict(w, value):
-    if done := w.change(f"trust settings --strict-changes {value}", "PATCH",
-                        f"{AUTHORITY}/attestation/settings", {"strict_changes": value == "true"}, must=True):
-        if w.config.settings.get("strict", False) != (value == "true"):
-            w.config.settings["strict"] = value == "true"
-    return done

@@ -99,7 +99,7 @@ def approve(w, name):
 def approve_as_image(w, host, name):
     machine = w.model.machine_of(host)
     version = machine.kernel[1:]
-    done = w.custos(f"host approve {host} --as-image {name} --image-version {version} --yes")
+    done = w.custos(f"host approve {host} --as-image {name} --image-version {version}")
     # A node that is cut off still refuses the host, and the command reports that as a failure.
     if done or (w.model.stale and f"{name}-{version}" in stored_labels(w).values()):
         w.config.images[f"{name}-{version}"] = Image(machine.kernel, machine.firmware)

@@ -58,8 +58,8 @@ def _prove_hosts(w):
 
 @step(5, is_basic=True)
 def check_status(w):
-    """Returns whether the answer was yes. An earlier release has only the plain command."""
-    answer = w.custos("--json status" if w.is_earlier else "--json status --check")
+    """Returns whether the answer was yes. rig/backups.py copies the backups, unknown to the site."""
+    answer = w.custos("--json status" + ("" if w.is_earlier else " --ignore backup-not-copied"))
     if answer.out and is_healthy(w):
         claimed = answer.json["trust_authority"][0].get("last_backup", 0)
         if claimed > w.backups.newest.time + 1:

@@ -208,7 +208,8 @@ def rekey(w):
     folder = _new_folder(w)
     w.kept.stolen_primaries = {one for name in native(w) for one in w.config.providers[name].primaries}
     keep_credential(w, OPERATOR, w.callers[OPERATOR].pair)
-    w.custos(f"cluster rekey --yes --out {folder} {PASSPHRASE}", must=True)
+    secret = w.new_secret_option() if w.kept.has_stored_secret else ""
+    w.custos(f"cluster rekey --yes --out {folder} {PASSPHRASE} {secret}", must=True)
     w.callers[OPERATOR].hang_up()
     w.settle()
     w.config.credentials.update({name: False for name, one in w.callers.items() if one.pair and

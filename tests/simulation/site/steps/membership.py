@@ -4,7 +4,7 @@ from model import MAKER, NOTHING, Host, update
 from rig.callers import AUTHORITY, FLEET
 from steps.hardware import spare
 from steps.registry import each, step, when
-from world import Violation
+from world import UNFINISHED, Violation
 
 NAMES = ("db-1", "db-2", "web-1", "web-2", "web-3")
 NO_GROUP = "-"
@@ -112,9 +112,17 @@ def join_later(w, machine, name):
     return True
 
 
+def _is_made(w, answer):
+    """A host is shut out even if the command reports that a broken server has missed that."""
+    return answer or (answer.code == UNFINISHED and bool(w.model.fault))
+
+
 def _quarantine(w, name, is_on):
-    return w.change(f"host quarantine {name} {'on' if is_on else 'off'}", "PUT",
-                    f"{AUTHORITY}/attestation/hosts/{name}/quarantine", {"quarantined": is_on}, must=True)
+    answer = w.change(f"host quarantine {name} {'on' if is_on else 'off'}", "PUT",
+                      f"{AUTHORITY}/attestation/hosts/{name}/quarantine", {"quarantined": is_on}, must=True)
+    if is_on and w.was_confirmed():
+        w.complain("a quarantine needs consent", w.answers[-2][1].text)
+    return _is_made(w, answer)
 
 
 @step(2, lambda w: each(known(w)), "quarantines")
@@ -164,7 +172,7 @@ def drop_member(w, name):
 
 @step(1, lambda w: each(w.config.members), "hosts")
 def remove(w, name):
-    if done := w.change(f"host remove {name}", "DELETE", f"{FLEET}/{name}", must=True):
+    if done := _is_made(w, w.change(f"host remove {name}", "DELETE", f"{FLEET}/{name}", must=True)):
         drop_member(w, name)
     return done
 

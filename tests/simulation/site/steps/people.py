@@ -53,6 +53,11 @@ def withdraw(w, person):
                 raise Violation("a withdrawn credential works", f"{name} logs in")
 
 
+def _role_option(w, role):
+    """The first releases lack the option."""
+    return "" if w.is_earlier and role == "administrator" else f"--role {role}"
+
+
 def _issue(w, command, role):
     folder = w.folder / f"certificate-{next(w.numbers)}"
     if done := w.custos(f"{command} --out-dir {folder.name}", must=True):
@@ -64,13 +69,13 @@ def _issue(w, command, role):
 
 @step(0.7, lambda w: [] if ADMINISTRATOR in w.config.people else each(("administrator", "auditor")), "all")
 def add_administrator(w, role):
-    return _issue(w, f"admin add {ADMINISTRATOR}" + (" --read-only" if role == "auditor" else ""), role)
+    option = "--read-only" if role == "auditor" else _role_option(w, role)
+    return _issue(w, f"admin add {ADMINISTRATOR} {option}", role)
 
 
 @step(0.5, lambda w: [] if ADMINISTRATOR in w.config.people or w.model.fault else each(ROLES))
 def invite(w, role):
-    option = "" if role == "administrator" else f" --role {role}"
-    token = w.custos(f"admin token {ADMINISTRATOR}{option}", must=True).out.strip()
+    token = w.custos(f"admin token {ADMINISTRATOR} {_role_option(w, role)}", must=True).out.strip()
     w.config.people[ADMINISTRATOR] = role
     add_credential(w, ADMINISTRATOR, Caller(home=w.folder / f"login-{next(w.numbers)}"))
     w.note(f"{ADMINISTRATOR} runs `custos login TOKEN`")

@@ -67,7 +67,7 @@ def rotate(w, name):
 def retire(w, name, how):
     """Retires the oldest primary key."""
     oldest, *others = w.config.providers[name].primaries
-    if done := w.custos(f"provider retire {name} --key {oldest} --days 1" +
-                        (" --force --yes" if how == "forced" else "")):
+    if done := w.custos(f"provider retire {name} --key {oldest} " +
+                        ("--force" if how == "forced" else "--days 1")):
         update(w.config.providers, name, primaries=tuple(others))
     return done

@@ -231,14 +231,14 @@ def switch_log(w):
 CHORES = {"data-key": "cluster rotate-data-key --node {url}", "signing-key": "token rotate",
           "certificate": "cluster renew-certificate --node {url}", "leader": "cluster transfer {name}",
           "nodes": "cluster remediate", "services": "services remediate", "following": "services follow prod",
-          "recovery-secret": "backup enable --replace",
+          "recovery-secret": "backup enable --replace {secret}",
           "old-keys": "coordinator withdraw-old-keys"}
 
 
 @step(1.5, lambda w: each(CHORES, w.model.servers) if is_healthy(w) else [])
 def maintain(w, chore, name):
     """None of these commands changes who may open a key."""
-    done = w.custos(CHORES[chore].format(name=name, url=node_url(name)))
+    done = w.custos(CHORES[chore].format(name=name, url=node_url(name), secret=w.new_secret_option()))
     if done and chore == "certificate":
         w.kept.renewed.add(name)
     if done and chore == "recovery-secret":  # This also makes a backup.
@@ -264,8 +264,9 @@ def renew_services(w):
 
 @step(0.2, lambda w: when(is_healthy(w)))
 def pause_service(w):
-    w.custos("cluster disable --yes", must=True)
+    w.custos("cluster disable", must=True)
     w.config.settings["disabled"] = True
     check_keys(w)
+    done = w.custos("cluster enable", must=True)
     del w.config.settings["disabled"]
-    return w.custos("cluster enable", must=True)
+    return done
