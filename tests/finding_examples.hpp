@@ -62,6 +62,7 @@ inline const std::vector<example> examples{
     {{"initramfs-stale"}, [](auto& s, auto&) { s.trusted[0].comes_back.emplace()["stale_initramfs"] = 1; }},
     {{"boot-unknown"}, [](auto& s, auto&) { s.trusted[0].comes_back.emplace()["unknown"] = 1; }},
     {{"boot-not-approved"}, [](auto& s, auto&) { s.trusted[0].unapproved_boots = 1; }},
+    {{"image-unchecked"}, [](auto&, auto& c) { c.unmatched.emplace().emplace_back().kind = "unchecked_image"; }},
     {{"verdicts-missing"}, [](auto& s, auto&) { s.missing_verdicts = codes{"n2: timeout"}; }},
     {{"software-foreign"}, [](auto&, auto& c) { c.software.emplace().foreign = {1, {"web-1"}}; }},
     {{"software-unproven"}, [](auto&, auto& c) { c.software.emplace().unproven = {1, {"web-1"}}; }},

@@ -75,6 +75,8 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "It is unknown whether {hosts} would come back from a reboot."},
     {"boot-not-approved", severity::warning, "Approvals", own,
      "The announced boot of {hosts} is not approved."},
+    {"image-unchecked", severity::warning, "Images", own,
+     "Hosts can get keys with software that was never approved, because {detail}", "{detail}"},
     {"verdicts-missing", severity::unknown, "Verdicts", own,
      "Refused hosts may not be counted, because verdicts are missing: {detail}",
      "not counted: {detail}"},
