@@ -147,14 +147,10 @@ bool may_be_login_of_init(const accepted_key& key) {
 }
 
 std::string stored_login_warning(const accepted_key& key) {
-  if (key.server.empty())
-    return "a login of " + key.owner +
-           " from an earlier release still works, and `custos init` stored one on the first "
-           "server. "
-           "If that server is gone, log in with another key and run `" +
-           removal_command(key) + "`";
-  return "a login of " + key.owner + " was stored on " + key.server +
-         ", and still works. When nobody needs a copy of it, run `" + removal_command(key) + "`";
+  return "a login of " + key.owner +
+         " from an earlier release still works, and `custos init` stored one on the first server. "
+         "If that server is gone, log in with another key and run `" +
+         removal_command(key) + "`";
 }
 
 std::string removal_command(const accepted_key& key) {
