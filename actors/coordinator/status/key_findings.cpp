@@ -130,6 +130,11 @@ private:
           "custos provider set " + text::shell_word(one.name) + " --machine-group GROUP");
       return;
     }
+    if (one.kind == "unchecked_image") {
+      add("image-unchecked", "", one.message, "custos image show " + text::shell_operand(one.name))
+          .subjects = {one.name};
+      return;
+    }
     const auto name = one.object.substr(one.object.find('/') + 1);
     const bool is_provider = one.object.starts_with("key-providers/");
     add("rule-unmatched", is_provider ? name : "", one.message,

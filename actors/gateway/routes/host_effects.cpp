@@ -10,6 +10,7 @@
 #include "actors/keyprovider/register/register_table.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/image_coverage.hpp"
 #include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <algorithm>
@@ -248,6 +249,17 @@ std::string effects_parameter(const http::request& request, const char* name) {
   return found == request.query.end() ? std::string() : found->second;
 }
 
+/// Lists the enforced images that accept any kernel, arguments or initrd.
+std::vector<protocol::unmatched_name> unchecked_images(const config_snapshot& config) {
+  std::vector<protocol::unmatched_name> out;
+  for (const auto& [name, image] : config.base_images)
+    if (const auto covered = protocol::coverage_of_image(image);
+        !image.audit_only && covered.has("no") && out.size() < protocol::unmatched_names_max)
+      out.push_back({"base-images/" + name, "unchecked_image", image_name(image), "",
+                     "the image " + name + " " + protocol::gap_in_words(covered)});
+  return out;
+}
+
 } // namespace
 
 async<http::response> preview_changes(const node_ports& ports, const routed_request& r,
@@ -321,6 +333,7 @@ async<http::response> list_lockouts(const node_ports& ports, const routed_reques
                         std::back_inserter(page.unmatched));
       std::ranges::move(keyprovider::keys_left_open(table, *config),
                         std::back_inserter(page.unmatched));
+      std::ranges::move(unchecked_images(*config), std::back_inserter(page.unmatched));
     }
   };
   CUSTOS_CO_CHECK(co_await with_register(ports, work));
