@@ -3,8 +3,8 @@
 #include "actors/coordinator/providers/provider_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
-#include "adapters/text/printable.hpp"
 #include "cli/commands.hpp"
+#include "cli/deletion.hpp"
 #include "cli/earlier/unowned_providers.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/providers/provider_paths.hpp"
@@ -249,13 +249,7 @@ void add_primary_key(command_set& commands, CLI::App* group) {
 }
 
 result<bj::value> delete_provider(session& s, const std::string& name) {
-  CUSTOS_TRY(const auto providers, contract_providers(s));
-  auto answer = s.ask("DELETE", providers + "/" + segment(name));
-  if (answer || answer.failure().code != errc::not_found)
-    return answer;
-  CUSTOS_CHECK(s.ask("GET", providers)); // It may be the cluster that does not exist.
-  s.say("There is no provider " + text::printable(name) + ".");
-  return bj::value();
+  return delete_if_there(s, below(contract_providers(s), "/" + segment(name)), "provider " + name);
 }
 
 /// Options of the key servers, for create and set.

@@ -3,6 +3,7 @@
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/configuration/stored_structs.hpp"
+#include "actors/coordinator/keys/key_consent.hpp"
 #include "actors/coordinator/keys/key_listing.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/member.hpp"
@@ -159,10 +160,11 @@ async<reply> revoke_registered_key(const rooms& in, call& c, const std::string& 
   std::string effect = "No node will release the key " + id;
   if (page)
     effect += page->entries.empty() ? " (not in the register)" : holders_of_key(*page);
-  CUSTOS_CO_CHECK(co_await require_consent(c.nodes, effect + " any more."));
   const key_revocation revocation{id, reason, c.principal, in.now()};
-  const auto document = cluster::encode_object(revocation);
-  const auto made = co_await c.nodes.create(key_revocations_kind, id, bj::serialize(document));
+  const auto document = bj::serialize(cluster::encode_object(revocation));
+  const protocol::config_writes writes{{object_kind::key_revocation, id, document}};
+  CUSTOS_CO_CHECK(co_await require_consent_to_loss(c.nodes, writes, effect + " any more."));
+  const auto made = co_await c.nodes.create(key_revocations_kind, id, document);
   if (!made && made.failure().code != errc::already_exists)
     co_return made.failure();
   co_return co_await finish_revocation_change(in, c, true, made.ok(), reason);

@@ -2,8 +2,8 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
-#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
+#include "actors/coordinator/keys/key_consent.hpp"
 #include "actors/coordinator/keys/key_handover.hpp"
 #include "actors/coordinator/keys/key_listing.hpp"
 #include "actors/coordinator/keys/key_operations.hpp"
@@ -118,7 +118,7 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
                          : plan_handover(c.nodes, from, *to, kind);
   CUSTOS_CO_TRY(const auto planned, co_await std::move(work));
   if (auto loss = loss_in_handover(asked, from, host); !loss.empty() && !planned.writes.empty()) {
-    CUSTOS_CO_CHECK(co_await require_consent(c.nodes, std::move(loss)));
+    CUSTOS_CO_CHECK(co_await require_consent_to_loss(c.nodes, planned.writes, std::move(loss)));
   }
   CUSTOS_CO_CHECK(co_await c.nodes.write_all(planned.writes));
   co_await in.authorities.bring_up_to_date(c.run, c.at("cluster"), 1);

@@ -2,9 +2,9 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
-#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/hosts/unmoved_keys.hpp"
+#include "actors/coordinator/keys/key_consent.hpp"
 #include "actors/coordinator/keys/key_listing.hpp"
 #include "actors/coordinator/providers/provider_preparation.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -183,7 +183,8 @@ async<reply> make_primary_key(call& c) {
   co_return reply(id);
 }
 
-/// Returns the sentences about the registered keys under a primary key, each after a space.
+/// Returns the sentences about the registered keys under a primary key, or nothing if it is
+/// known that there are none.
 later<std::string> keys_lost_with(cluster_nodes nodes, std::string provider, std::string key) {
   nodes.work_for(nullptr); // A task would repeat the call for a node that is away.
   keyprovider::register_query filter;
@@ -191,8 +192,8 @@ later<std::string> keys_lost_with(cluster_nodes nodes, std::string provider, std
   filter.primary_key = key;
   const auto listed = co_await all_key_entries(nodes, filter);
   if (!listed)
-    co_return " The register cannot tell which keys are lost with it: " + listed.failure().message +
-        ".";
+    co_return "The register cannot tell which keys are lost with this primary key: " +
+        listed.failure().message + ".";
   std::set<std::string> ids;
   std::set<std::string> hosts;
   protocol::host_sample sample;
@@ -204,13 +205,16 @@ later<std::string> keys_lost_with(cluster_nodes nodes, std::string provider, std
   }
   std::string out;
   if (!ids.empty()) {
-    out.append(" It makes ").append(std::to_string(ids.size()));
+    out.append("Retiring this primary key makes ").append(std::to_string(ids.size()));
     out.append(ids.size() == 1 ? " registered key" : " registered keys");
     out.append(" unusable, on ").append(protocol::counted_hosts(sample));
     out.append(". See `custos key list --primary-key ").append(key).append("`.");
   }
   if (!listed->warnings.empty())
-    out.append(" The register is incomplete: ").append(listed->warnings.front()).append(".");
+    out.append(out.empty() ? "" : " ")
+        .append("The register is incomplete: ")
+        .append(listed->warnings.front())
+        .append(".");
   co_return out;
 }
 
@@ -218,19 +222,19 @@ async<> retire_primary_key(const rooms& in, call& c, const retirement& how) {
   const auto provider = c.at("provider");
   const auto key = c.at("key");
   CUSTOS_CO_TRY(const auto document, co_await provider_to_change(c.nodes, provider));
-  auto trial = cluster::decode_object<key_provider>(document);
-  const auto possible = retire(trial, key);
+  cluster::editable<key_provider> trial(document);
+  const auto possible = retire(*trial, key);
   // A shorter id may be the beginning of a key that exists.
   if (!possible && possible.failure().code == errc::not_found &&
-      key.size() == trial.primary_key_id.size()) {
+      key.size() == trial->primary_key_id.size()) {
     c.run->change().remarks.notes.push_back(provider + " has no primary key " +
                                             text::printable(key) + ". Nothing has changed.");
     co_return result<void>();
   }
   CUSTOS_CO_CHECK(possible);
-  std::string effect = "This deletes the primary key " + key + " of " + provider + " for good.";
+  std::string loss;
   if (how.force) {
-    effect += co_await keys_lost_with(c.nodes, provider, key);
+    loss = co_await keys_lost_with(c.nodes, provider, key);
   } else {
     const auto told = co_await read_uses(in, c.nodes, provider);
     CUSTOS_CO_TRY(const auto uses, keyprovider::read_cluster_uses(bj::serialize(told)));
@@ -239,7 +243,9 @@ async<> retire_primary_key(const rooms& in, call& c, const retirement& how) {
     if (!judged.may)
       co_return keyprovider::not_yet(key, judged);
   }
-  CUSTOS_CO_CHECK(co_await require_consent(c.nodes, std::move(effect)));
+  const protocol::config_writes writes{
+      {object_kind::key_provider, provider, bj::serialize(trial.document())}};
+  CUSTOS_CO_CHECK(co_await require_consent_to_loss(c.nodes, writes, std::move(loss)));
   co_return co_await edit_stored<key_provider>(
       c.nodes, provider, [&key](auto& edited) { return retire(*edited, key); });
 }

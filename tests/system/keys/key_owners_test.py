@@ -272,7 +272,7 @@ class Owners(Site):
         for arguments in (("disk", "--hosts", "web-1"), ("new", "--claim", "colour=red")):
             refused = s.custos("provider", "create", *arguments, "--native", check=False)
             self.assertEqual(refused.returncode, 1, refused.stderr)
-        self.assertIn("There is no provider", s.custos("provider", "delete", "new", check=False).stderr)
+        self.assertIn("there is no provider", s.custos("provider", "delete", "new", check=False).stderr)
         self.assertEqual(self.revision(), revision)
         s.custos("provider", "create", "new", "--native")
         wait_for("the record of the new key", lambda: keys_made() != before)
