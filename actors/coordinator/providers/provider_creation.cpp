@@ -39,19 +39,17 @@ bool has_settings(const provider_spec& spec, const bj::object& stored) {
   return before && after && cluster::write_object(*before) == cluster::write_object(*after);
 }
 
-/// VMware's clients expect an error for every name that exists, and send no header for consent.
 result<reply> repeat_creation(const task_ptr& run, const provider_spec& spec,
                               const bj::object& stored) {
-  if (!run || (run->change().consent.empty() && !run->again()))
-    return field_error(errc::already_exists, "name", "an object with that name already exists");
   if (!has_settings(spec, stored))
     return field_error(errc::already_exists, "name",
                        "the provider " + spec.name +
                            " already exists with other settings. To change them, run `custos "
                            "provider set " +
                            text::shell_word(spec.name) + "`");
-  run->change().remarks.notes.push_back("The provider " + spec.name +
-                                        " already exists with these settings.");
+  if (run)
+    run->change().remarks.notes.push_back("The provider " + spec.name +
+                                          " already exists with these settings.");
   return reply(spec.name);
 }
 

@@ -8,6 +8,7 @@
 #include "actors/coordinator/status/service_health.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/configuration/editable.hpp"
+#include "messages/protocol/impact/consent.hpp"
 #include "messages/protocol/service_reports.hpp"
 
 #include <boost/json.hpp>
@@ -51,6 +52,17 @@ async<reply> tell_dependents(cluster_nodes nodes, std::string name) {
   co_return told;
 }
 
+/// VMware's clients expect an error for every name that exists, and send no header for consent.
+async<reply> create_by_contract(call& c, const provider_spec& spec) {
+  if (c.request.header_value(protocol::confirm_header).empty() && !c.runs_again()) {
+    CUSTOS_CO_TRY(const auto stored, co_await c.nodes.read_document("key-providers", spec.name));
+    if (stored)
+      co_return field_error(errc::already_exists, "name",
+                            "an object with that name already exists");
+  }
+  co_return co_await create_provider(c.nodes, spec);
+}
+
 } // namespace
 
 std::string provider_admin_path(const std::string& provider, const std::string& end) {
@@ -69,8 +81,7 @@ void add_provider_operations(operations& to, const rooms& in) {
   add_change_preview_operation(to, in);
   to.change({"POST", providers_path, providers_service + ".create", p::manage_kms_trust,
              "Creates a trusted key provider on every node", 201},
-            read_provider_create,
-            [](call& c, const provider_spec& spec) { return create_provider(c.nodes, spec); });
+            read_provider_create, create_by_contract);
   to.read(
       {"GET", providers_path, providers_service + ".list", p::read_kms_trust,
        "All trusted key providers, and whether they can be used"},

@@ -48,13 +48,17 @@ class Site(unittest.TestCase):
         cls.before_hosts_attest()
         for name in cls.HOSTS:
             s.start_host(name)
-        s.connect_hosts()
+        cls.connect_hosts()
         for name in cls.HOSTS:
             s.wait_state(name, "attested")
 
     @classmethod
     def before_hosts_attest(cls):
         pass
+
+    @classmethod
+    def connect_hosts(cls):
+        cls.stack.connect_hosts()
 
     def create(self, host, *options, provider="disk", context=CONTEXT):
         """Returns the ciphertext's file and the key."""
@@ -202,7 +206,8 @@ class Owners(Site):
             "provider", "set", "machines", "--machine-group", "hypervisors", "--yes", check=False).stderr)
         s.custos("host-group", "create", "hypervisors", "--hosts", "web-1")
         shared = self.create("web-1", provider="machines", context="machine:db-2")
-        self.assertEqual(self.listed_owners(shared), {"group:hypervisors"})
+        self.assertEqual({one["name"]: one["owner"] for one in s.custos_json(
+            "key", "list", "--provider", "machines")}, {"db-1": "web-1", "db-2": "group:hypervisors"})
         for key in (own, shared):
             self.opens("web-1", key)
             self.refused("web-2", key, "limited to the host group hypervisors")
@@ -230,7 +235,8 @@ class Owners(Site):
         s = self.stack
         self.start_key_server()
         s.create_provider("encrypting", "--mode", "remote")  # The actor serves it, not the fast path.
-        for provider in ("disk", "encrypting"):
+        make_native_provider(s, "plain")
+        for provider in ("plain", "encrypting"):
             volume = {"provider": provider, "context": b64(b"root:0b8f2f0e-5c1d-4a57-9a53-3d2b1c6e7f80")}
             volume["ciphertext"] = s.ask_agent("web-1", op="generate", **volume)["ciphertext"]
             self.assertEqual(s.ask_agent("web-1", op="decrypt", **volume).get("check"), "gate-phase")
@@ -364,6 +370,19 @@ class Owners(Site):
         s.custos("apply", "-f", file, "--dry-run")
         for name in ("disk", "applied", "partial"):
             self.assertEqual(s.custos_json("provider", "show", name)["custos"]["owners"]["new_keys"], "host")
+
+    def test_only_a_file_that_says_so_opens_keys_without_an_owner(self):
+        s, file = self.stack, self.folder / "unowned.json"
+
+        def apply(*options, **owners):
+            file.write_text(json.dumps({"custos": 1, "trust_authority_clusters": {"demo": {"key_providers": {
+                "filed": {"type": "native", "owners": {"new_keys": "host", **owners}}}}}}))
+            return s.custos("apply", "-f", file, *options, check=False).returncode, self.owners_of("filed")
+        refusing = {"new_keys": "host", "unowned": "refuse"}
+        self.assertEqual([apply(), apply(), apply("--dry-run")], [(0, refusing)] * 3)
+        self.assertEqual(apply(unowned="open"), (USAGE, refusing))
+        self.assertEqual([apply(option, unowned="open") for option in ("--yes", "--dry-run")],
+                         [(0, {"new_keys": "host"})] * 2)
 
 
 class Unowned(Site):
@@ -502,6 +521,13 @@ class ClosedEnrolment(Site):
         status = s.custos("status", check=False).stdout
         advice = re.search("custos (trust settings --open-enrolment false)", status)
         s.custos(*advice[1].split())
+
+    @classmethod
+    def connect_hosts(cls):
+        s, host = cls.stack, cls.stack.hosts["web-1"]
+        s.connect_hosts([])
+        s.custos("inventory", "add-member", "fleet", "web-1", "--url", f"https://127.0.0.1:{host['port']}",
+                 "--certificate", host["dir"] / "data" / "host.crt", "--yes")
 
     def test_only_hosts_that_joined_or_were_added_attest(self):
         s = self.stack

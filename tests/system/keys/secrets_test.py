@@ -202,6 +202,9 @@ class Secrets(unittest.TestCase):
         s.custos("provider", "create", "uploaded", "--server", f"localhost:{s.kmip_seen}",
                  "--username", "custos")
         s.custos("provider", "password", "uploaded", "--file", file)
+        stored = s.node_json("n1", "/config/v1/key-providers/uploaded", linearizable=True)
+        s.custos("provider", "password", "uploaded", "--file", file)
+        self.assertEqual(s.node_json("n1", "/config/v1/key-providers/uploaded", linearizable=True), stored)
         s.custos("provider", "client-certificate", "uploaded", "--certificate",
                  s.kmip / "uploaded.crt", "--private-key", key_file)
         s.custos("provider", "trust-server", "uploaded", "--certificate", s.kmip / "ca.crt")
