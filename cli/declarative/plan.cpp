@@ -105,6 +105,25 @@ void leave_open(const bj::object& wanted, bj::object& present) {
     present.erase(name);
 }
 
+/// A site refuses keys without an owner by itself in time, so only a file that says "open" opens
+/// them again. The canonical form omits that word.
+void follow_written_unowned(const bj::object& written, bj::object& wanted, bj::object& present) {
+  const auto owners = member_name(&key_provider::owners);
+  const auto unowned = member_name(&owner_rule::refuse_unowned);
+  if (!json::object_of(wanted, owners).contains(member_name(&owner_rule::new_keys)))
+    return;
+  const auto* const given = json::object_of(written, owners).if_contains(unowned);
+  if (given != nullptr)
+    wanted[owners].get_object()[unowned] = *given;
+  auto* const stored = present.if_contains(owners);
+  if (stored == nullptr || !stored->is_object())
+    return;
+  if (given != nullptr)
+    stored->get_object().emplace(unowned, "open");
+  else
+    stored->get_object().erase(unowned);
+}
+
 /// The parts of a provider that are written apart from its document.
 result<void> plan_secrets(step& s, const provider_secrets& secrets, const bj::object* present,
                           const plan_options& options, std::vector<std::string>& notes) {
@@ -198,6 +217,8 @@ private:
       if (has(s.wanted, member_name(&key_provider::primary_key_id), ""))
         s.wanted.erase(member_name(&key_provider::primary_key_id));
       leave_open(s.wanted, had);
+      if (const auto written = wanted_.written.find(key); written != wanted_.written.end())
+        follow_written_unowned(written->second, s.wanted, had);
     }
     if (there)
       compare_members(had, s.wanted, "", s.fields);

@@ -6,7 +6,6 @@
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/changes/journal.hpp"
 #include "actors/coordinator/configuration/configuration_documents.hpp"
-#include "actors/coordinator/keys/key_handover.hpp"
 #include "actors/coordinator/providers/provider_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/gateway/serving/page_query.hpp"
@@ -167,12 +166,6 @@ async<> rewrite_provider(const cluster_nodes& nodes, std::string name, bj::objec
   if (stored.failure().code != errc::not_found)
     co_return stored.failure();
   CUSTOS_CO_TRY(auto fresh, rewritten_provider({}, given));
-  CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(nodes));
-  if (has_owners) {
-    const auto defaults = default_owners(!id.empty());
-    if (auto& wanted = fresh.emplace("owners", defaults).first->value(); wanted.is_object())
-      wanted = owners_with(wanted.get_object(), defaults);
-  }
   const bool native = provider->type == provider_type::native;
   provider_spec spec{name, std::move(fresh), native};
   CUSTOS_CO_CHECK(co_await create_provider(nodes, std::move(spec)));
