@@ -5,6 +5,8 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/services/drift.hpp"
 #include "adapters/text/characters.hpp"
+#include "messages/protocol/host/services.hpp"
+#include "messages/protocol/impact/consent.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -73,6 +75,19 @@ survey_answer answer_with(boost::json::object (drift_report::*part)() const) {
   return [part](const drift_report& seen) { return result<reply>((seen.*part)()); };
 }
 
+/// Returns whether every host reports that it has no services, and none is going to get them back.
+later<bool> is_stripped(const rooms& in, std::string cluster) {
+  if (const auto desired = in.known->desired(cluster);
+      !desired.follows.empty() || desired.minimum_revision != 0)
+    co_return false;
+  http::call get("GET", "/host/v1/services");
+  const auto answers = co_await in.calls.all(nullptr, in.known->members(cluster), std::move(get));
+  co_return std::ranges::all_of(answers, [](const target_outcome& one) {
+    const auto services = one.ok ? host::read_services(one.body) : error();
+    return services && services->attestation.empty() && services->kms.empty();
+  });
+}
+
 /// Remediation and removal of the applied configuration, of one kind of services or both.
 void add_applied(operations& to, const rooms& in, const std::string& path,
                  const std::string& service, std::optional<service_type> only) {
@@ -87,6 +102,10 @@ void add_applied(operations& to, const rooms& in, const std::string& path,
   to.change({"DELETE", path, service + ".delete", p::manage_trusted_hosts,
              "Removes the applied services from every host, and keeps the desired ones"},
             cluster, [&in, only](call& c, const std::string& id) -> async<reply> {
+              // For VMware's clients, which send no such header, every host is called anyway.
+              if (!c.request.header_value(protocol::confirm_header).empty() && !c.runs_again())
+                if (co_await is_stripped(in, id))
+                  co_return reply();
               CUSTOS_CO_CHECK(co_await confirm_loss_of_services(in, c, id));
               CUSTOS_CO_CHECK(in.following.end(id)); // It would restore the services.
               CUSTOS_CO_TRY(auto said,

@@ -101,6 +101,17 @@ result<void> forget_dropped(inventory& known, const desired_services& before,
 async<target_outcomes> node_following::begin(task_ptr run, std::string cluster,
                                              std::string authority) const {
   co_await authorities_.look_at(nullptr, authority);
+  // If nothing changes, a new revision is needed only for a host that refuses the current one.
+  auto& known = *ports_.known;
+  if (const auto before = known.desired(cluster); before.follows == authority) {
+    CUSTOS_CO_TRY(const auto nodes, services_of_nodes(known, authority));
+    CUSTOS_CO_TRY(const auto wanted, with_nodes(known, before, authority, nodes));
+    if (has_same_services(before, wanted)) {
+      CUSTOS_CO_TRY(auto answers, co_await trusted_.resend(cluster, known.members(cluster)));
+      if (std::ranges::all_of(answers, [](const auto& one) { return one.ok || one.status == 0; }))
+        co_return answers;
+    }
+  }
   const std::function<result<void>(desired_services&)> follow = [&](desired_services& desired) {
     desired.follows = authority;
     return adopt_nodes(*ports_.known, desired, authority);
