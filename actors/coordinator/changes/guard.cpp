@@ -138,7 +138,12 @@ later<judged_change> judge_change(const cluster_nodes& nodes, const task_ptr& ru
     co_return out;
   auto& sentences = out.question.sentences;
   if (run)
-    sentences = out.remarks.notes = effects_needing_consent(change.objects);
+    sentences = effects_needing_consent(change.objects);
+  // One edit of a provider can lift more than its author had in mind, so --json shows this too.
+  const bool edits_provider = std::ranges::any_of(change.objects, [](const object_change& one) {
+    return one.kind == object_kind::key_provider && one.after;
+  });
+  (edits_provider ? out.remarks.warnings : out.remarks.notes) = sentences;
   if (removes_host(run))
     sentences.push_back("This removes " +
                         run->change().object.substr(run->change().object.find('/') + 1) +
