@@ -48,6 +48,32 @@ bj::object preview_request_of(const step_list& steps) {
   return out;
 }
 
+result<bj::value> ask_for_preview(cli::session& s, const std::string& cluster,
+                                  const bj::object& request) {
+  return s.ask("POST",
+               "/api/custos/v1/trust-authority-clusters/" + cli::segment(cluster) + "/kms/impact",
+               request);
+}
+
+/// Returns whether the preview has failed because the nodes are going to refuse a step.
+bool foresees_refusal(const error& failure) {
+  return failure.code == errc::forbidden && failure.reason != cause::missing_privilege;
+}
+
+/// Fails if one of the deletions that the preview of the plan leaves out is of a group in use.
+result<void> check_pruned_groups(cli::session& s, const plan& all) {
+  std::map<std::string, step_list> clusters;
+  for (const auto& one : all.steps)
+    if (one.key.kind == part::host_group || one.key.kind == part::key_provider)
+      clusters[one.key.cluster].push_back(&one);
+  for (const auto& [name, steps] : clusters)
+    if (std::ranges::any_of(steps, &step::only_if_harmless))
+      if (const auto answer = ask_for_preview(s, name, preview_request_of(steps));
+          !answer && foresees_refusal(answer.failure()))
+        return answer.failure();
+  return {};
+}
+
 class plan_preview {
 public:
   plan_preview(cli::session& s, bool is_dry_run)
@@ -92,14 +118,14 @@ private:
   /// If there is no preview, the guard judges each step when it is taken.
   result<void> ask(const std::string& cluster, const step_list& steps, bool is_whole) {
     const auto request = preview_request_of(steps);
-    const auto answer = session_.ask(
-        "POST", "/api/custos/v1/trust-authority-clusters/" + cli::segment(cluster) + "/kms/impact",
-        request);
+    const auto answer = ask_for_preview(session_, cluster, request);
     if (!answer) {
       const auto& why = answer.failure();
-      if (why.code == errc::forbidden && why.reason != cause::missing_privilege && !is_dry_run_)
+      if (foresees_refusal(why) && !is_dry_run_)
         return why;
-      if (why.code != errc::not_found && why.code != errc::invalid_argument)
+      if (foresees_refusal(why))
+        session_.warn("a step would be refused: " + why.message);
+      else if (why.code != errc::not_found && why.code != errc::invalid_argument)
         session_.warn("more hosts may be affected: " + why.message);
       return {};
     }
@@ -124,6 +150,8 @@ private:
 
 result<planned_impact> announce_plan(cli::session& s, const plan& all, const configuration& current,
                                      bool is_dry_run) {
+  if (!is_dry_run)
+    CUSTOS_CHECK(check_pruned_groups(s, all));
   std::map<std::string, step_list> clusters;
   step_list hosts;
   for (const auto& one : all.steps)

@@ -106,7 +106,7 @@ class Apply(unittest.TestCase):
         wanted = self.steps("--dry-run", code=DIFFERS)
         self.assertIn(("create", "key provider", "disk"), wanted)
         self.assertEqual(self.stack.custos_json("inventory", "list"), {})
-        done = self.apply()
+        done = self.apply("--yes")
         self.assertEqual([(r["action"], r["kind"], r["name"]) for r in done], wanted)
         self.assertEqual({r["outcome"] for r in done}, {"done"})
         self.assertEqual(self.apply(), [])
@@ -138,15 +138,15 @@ class Apply(unittest.TestCase):
         self.assertEqual(self.steps("--prune", "--yes"), gone)
         self.assertEqual(self.apply("--prune"), [])
 
-    def test_4_stops_where_it_is_refused(self):
+    def test_4_takes_no_step_if_one_would_be_refused(self):
         whole = self.file.read_text()
         self.edit(r"^      web: \{description.*\n", "")
         self.edit(r"^    host_groups:$", "    host_groups: {}")
         self.edit(r"token_life_s: 7200", "token_life_s: 3600")
-        rows = self.apply("--prune", code=REFUSED)  # a provider's rule names the group
-        self.assertEqual([r["outcome"] for r in rows], ["done", "failed"])
+        for consent in (), ("--yes",):  # A provider's rule names the group.
+            self.assertEqual(self.apply("--prune", *consent, code=REFUSED), [])
         self.file.write_text(whole)
-        self.assertEqual(self.steps("--prune"), [("change", "attestation", "settings")])
+        self.assertEqual(self.steps("--prune"), [])
 
     def test_5_exports_what_wants_nothing(self):
         out = self.folder / "exported" / "all.yaml"
