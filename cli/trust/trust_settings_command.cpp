@@ -23,8 +23,7 @@ public:
   void always(const auto&... setting) { (*this)(setting...); }
   void operator()(std::string_view name, bool, codec::flag, const std::string& help) {
     // Serving hosts or not is more than a setting: `custos cluster enable` and `disable`.
-    // The other one has no effect, and only stored settings have it.
-    if (name != "services_enabled" && name != "strict_changes")
+    if (name != "services_enabled" && !help.empty())
       add<std::optional<bool>>(name, help.starts_with("true: ") ? help : "true: " + help);
   }
   void operator()(std::string_view name, std::uint32_t, codec::range, const std::string& help) {

@@ -81,8 +81,8 @@ void members(auto& v, like<attestation_settings> auto& s) {
   v("open_enrolment", s.open_enrolment, yes_or_no,
     "true: any machine with a trusted TPM can enrol; false: only hosts that joined with a token or "
     "that an administrator added");
-  v("strict_changes", s.strict_changes, newer{yes_or_no},
-    "refuse a change that costs a host a key, unless it is confirmed with --yes");
+  // It has no effect and so no description, but stored settings must keep their fingerprint.
+  v("strict_changes", s.strict_changes, newer{yes_or_no}, "");
   v.check(s.event_log_bytes_max <= s.evidence_bytes_max, "/event_log_bytes_max",
           "at most evidence_bytes_max: the log is part of the evidence");
 }

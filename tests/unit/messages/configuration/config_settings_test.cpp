@@ -23,7 +23,8 @@ class settings_table {
 public:
   void always(const auto&... setting) { (*this)(setting...); }
   void operator()(std::string_view name, bool x, codec::flag, std::string_view meaning) {
-    row(name, "true, false", x ? "true" : "false", meaning);
+    if (!meaning.empty())
+      row(name, "true, false", x ? "true" : "false", meaning);
   }
   void operator()(std::string_view name, std::uint32_t x, codec::range bounds,
                   std::string_view meaning) {
