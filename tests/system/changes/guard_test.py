@@ -76,8 +76,8 @@ class Guard(JoinedSiteTest):
         opened = {"type": "native", "access": {"hosts": [], "claims": {}}}
         file.write_text(json.dumps({"custos": 1, "trust_authority_clusters": {"demo": {
             "host_groups": {"first": {"hosts": []}}, "key_providers": {"disk": opened}}}}))
-        for words in (("provider", "set", "disk", "--hosts", "none", "--claim", "none"), ("undo", restriction),
-                      ("apply", "-f", file)):
+        for words in (("provider", "set", "disk", "--hosts", "none", "--claim", "none"),
+                      ("undo", restriction), ("apply", "-f", file)):
             self.assertRegex(self.refused(*words), "(?s)admit any host.*drops the claim ima=false")
         self.assertEqual(self.api("PUT", "/configuration/key-providers/disk", opened)[0], 400)
         self.assertEqual(self.stack.custos_json("host-group", "list"), [])
@@ -98,8 +98,8 @@ class Guard(JoinedSiteTest):
         self.custos("provider", "set", "disk", "--host-groups", "hr")
         key, file = self.create_key("web-1"), self.folder / "moved.json"
         self.assertIn("the key provider disk", self.script("host-group", "delete", "hr", code=77).stderr)
-        self.assertEqual(self.api("POST", "/kms/impact", {"erase": [{"kind": "host-groups", "name": "hr"}]})[0],
-                         403)
+        deletion = {"erase": [{"kind": "host-groups", "name": "hr"}]}
+        self.assertEqual(self.api("POST", "/kms/impact", deletion)[0], 403)
         file.write_text(json.dumps({"custos": 1, "trust_authority_clusters": {"demo": {
             "host_groups": {"hr": {"hosts": []}},
             "key_providers": {"disk": {"type": "native", "access": {"hosts": ["web-1"]}}}}}}))
@@ -107,6 +107,8 @@ class Guard(JoinedSiteTest):
         self.assertTrue(self.opens("web-1", key))
 
     def test_a_repeated_command_changes_nothing_and_needs_no_consent(self):
+        def state():
+            return self.last_change(), self.stack.node_json("n1", "/config/v1/status")["revision"]
         self.join("web-2")
         for line in ("host-group create hr --hosts web-1,web-2", "host-group set hr --remove web-2",
                      "trust deny old --model none-has-it", "trust allow old", "software ban xz",
@@ -115,12 +117,17 @@ class Guard(JoinedSiteTest):
                      "trust remove tpm-maker"):
             words = line.format(self.last_change()).split()
             self.script(*words, "--yes")
-            before = self.last_change(), self.stack.node_json("n1", "/config/v1/status")["revision"]
+            before = state()
             self.script(*words)
-            self.assertEqual((self.last_change(), self.stack.node_json("n1", "/config/v1/status")["revision"]),
-                             before, line)
+            self.assertEqual(state(), before, line)
         for line in "host-group set hr --remove wbe-1", "host remove wbe-1 --yes", "host forget wbe-1 --yes":
             self.script(*line.split(), code=1)
+
+    def test_a_command_that_stops_midway_says_what_it_has_done(self):
+        hosts = self.folder / "hosts.csv"
+        hosts.write_text(f"db-1,{'ab' * 32}\nweb-1,{'cd' * 32}\n")
+        done = self.script("host", "bind", "--list", hosts, code=1)
+        self.assertRegex(done.stderr, f"before it stopped, the command .*db-1.* change {self.last_change()} ")
 
     def test_the_stored_setting_of_strict_mode_is_read_but_not_shown(self):
         self.assertEqual(self.api("PATCH", "/attestation/settings", {"strict_changes": True})[0], 204)

@@ -101,7 +101,8 @@ class Kept(JoinedSiteTest):
         _, second = add_version(14, "--host", "web-1")
         for member in "ima", "secure_boot", "pcrs":
             self.assertEqual(second[member], first[member], member)
-        self.assertIn("does not check PCR 0", add_version(15, *log, "--pcrs", "1-9,14")[0])
+        self.assertIn("does not check PCR 0",
+                      add_version(15, *log, "--pcrs", "1-9,14", then=["--yes"])[0])
         self.assertNotIn("ima", add_version(16, *log, then=["--no-inherit"])[1])
 
     def test_a_renewal_and_a_replaced_node_keep_their_choices(self):

@@ -151,7 +151,7 @@ class CoordinatorGuards(unittest.TestCase):
         token = ("/clusters/fleet/join-tokens", {"url": f"https://127.0.0.1:{s.coordinator_port}"})
         self.assertEqual(user.exchange("POST", OURS + token[0], token[1])[0], 201)
         s.custos("trust", "settings", "--open-enrolment", "false")
-        self.addCleanup(s.custos, "trust", "settings", "--open-enrolment", "true")
+        self.addCleanup(s.custos, "trust", "settings", "--open-enrolment", "true", "--yes")
         self.assert_needs("ManageTrustedHosts", user, "POST", *token)
         self.assert_needs("ManageTrustedHosts", user, "POST", "/clusters/fleet/members", {
             "id": "web-9", "url": "https://127.0.0.1:1", "certificate": (s.admin / "ca.crt").read_text()})
@@ -177,11 +177,11 @@ class CoordinatorGuards(unittest.TestCase):
                    for name in ("removed", "demoted", "reset", "narrowed", "stays")}
         clients.update(certified=self.client("certified"), left=self.log_in("stays"))
         streams = {name: self.open_stream(client) for name, client in clients.items()}
-        s.custos("user", "remove", "removed")
-        s.custos("user", "roles", "demoted", "--set", "NoTrustedAdmin")
-        s.custos("user", "set-password", "reset", "--password-file", self.password)
-        s.custos("role", "set", "readers", "--privileges", "Custos.ReadInventory")
-        s.custos("admin", "remove", "certified")
+        s.custos("user", "remove", "removed", "--yes")
+        s.custos("user", "roles", "demoted", "--set", "NoTrustedAdmin", "--yes")
+        s.custos("user", "set-password", "reset", "--password-file", self.password, "--yes")
+        s.custos("role", "set", "readers", "--privileges", "Custos.ReadInventory", "--yes")
+        s.custos("admin", "remove", "certified", "--yes")
         clients["left"].sign_out()
         s.custos("host", "attest", "web-1")
         stays = streams.pop("stays")
@@ -200,17 +200,17 @@ class CoordinatorGuards(unittest.TestCase):
     def test_audit_records_have_the_old_and_new_values(self):
         s = self.stack
         s.custos("role", "set", "tpm", "--privileges", "Host.Tpm.Read")
-        s.custos("role", "set", "tpm", "--privileges", "Host.Tpm.Unseal")
+        s.custos("role", "set", "tpm", "--privileges", "Host.Tpm.Unseal", "--yes")
         self.assert_recorded("role.put", "tpm", "privileges", ["Host.Tpm.Read"], ["Host.Tpm.Unseal"])
         self.new_user("ann", "Auditor")
-        s.custos("user", "roles", "ann", "--set", "TrustedAdmin")
-        s.custos("user", "remove", "ann")
+        s.custos("user", "roles", "ann", "--set", "TrustedAdmin", "--yes")
+        s.custos("user", "remove", "ann", "--yes")
         self.assert_recorded("user.add", "ann", "roles", None, ["Auditor"])
         self.assert_recorded("user.set_roles", "ann", "roles", ["Auditor"], ["TrustedAdmin"])
         self.assert_recorded("user.remove", "ann", "roles", ["TrustedAdmin"], None)
 
         self.boot_refused_kernel("6.1.0-2")
-        s.custos("host", "approve", "web-2")
+        s.custos("host", "approve", "web-2", "--yes")
         boot = s.node_json("n1", "/attestation/v1/hosts/web-2")["accepted_boots"][0]
         self.assert_recorded("custos:Hosts.approve", "demo/web-2", "approved_boot", None, boot["id"])
         self.assert_recorded("custos:Hosts.approve", "demo/web-2", "change", None, boot["change"])
@@ -223,7 +223,7 @@ class CoordinatorGuards(unittest.TestCase):
         self.assert_recorded("custos:Members.update", "fleet/web-3", "url", old, old + "/")
         s.custos("host", "rename", "web-3", "shop-3")
         self.assert_recorded("custos:Hosts.rename", "fleet/web-3", "id", "web-3", "shop-3")
-        s.custos("inventory", "remove-member", "fleet", "shop-3")
+        s.custos("inventory", "remove-member", "fleet", "shop-3", "--yes")
         self.assert_recorded("custos:Members.delete", "fleet/shop-3", "url", old + "/", None)
         self.assert_recorded("config.put", "hosts/shop-3", "quarantined", False, True)
 

@@ -86,10 +86,10 @@ class Site(unittest.TestCase):
     def test_an_empty_list_does_not_open_a_provider(self):
         before = self.stack.custos("export")
         for access in ("", "\n          host_groups: # hr", "{host_groups: []}"):
-            self.assert_refused(self.apply_access(access), "would admit any host")
+            self.assert_refused(self.apply_access(access), "admit any host")
         self.assert_refused(self.apply_access("{host_groups: hr, claims: {ima: }}"), "would admit any value")
         self.assertIn("keeps access.host_groups", self.apply_access("{}", "--dry-run").stderr)
-        self.assertIn("will admit any host", self.apply_access("{}", "--dry-run", "--prune", "--yes").stderr)
+        self.assertIn("admit any host", self.apply_access("{}", "--dry-run", "--prune", "--yes").stderr)
         self.assertEqual(self.stack.custos("export"), before)
 
     def test_an_empty_list_opens_a_provider_with_consent(self):
@@ -97,14 +97,14 @@ class Site(unittest.TestCase):
         self.assert_refused(self.apply_access("{hosts: []}", name="lab"), "add --yes")
         done = self.apply_access("{hosts: []}", "--yes", name="lab")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("will admit any host", done.stderr)
+        self.assertIn("admit any host", done.stderr)
 
-    def test_older_scripts_can_consent_through_the_environment(self):
+    def test_scripts_can_consent_through_the_environment(self):
         self.assertEqual(self.apply_access("{hosts: [web-1]}", name="old").returncode, 0)
         with mock.patch.dict(os.environ, CUSTOS_YES="1"):
             done = self.apply_access("{hosts: []}", name="old")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("will admit any host", done.stderr)
+        self.assertIn("admit any host", done.stderr)
 
     def test_a_dry_run_shows_a_new_provider_with_single_values_as_lists(self):
         done = self.apply_access("{images: web, claims: {secure_boot: true, ima: [false]}}", "--dry-run",

@@ -37,7 +37,7 @@ class Admission(JoinedSiteTest):
         installer = self.user_with("Custos.ManageInventory", "TrustedAdmin.ManageTrustedHosts")
         self.refused_join("new", "db-2", "may not grant",
                           token=installer("host", "join-token").stdout.strip())
-        self.custos("trust", "settings", "--open-enrolment", "true")
+        self.custos("trust", "settings", "--open-enrolment", "true", "--yes")
         early = self.user_with("Custos.ManageInventory")("host", "join-token").stdout.strip()
         self.custos("trust", "settings", "--open-enrolment", "false")
         self.refused_join("new", "web-2", "may not admit", token=early)
@@ -53,7 +53,7 @@ class Admission(JoinedSiteTest):
         self.stack.stop("web-2")
         self.refused_join("clone", "web-3", "host.key of the member web-2", disk_of="web-2")
         self.refused_join("clone", "web-2", "but another TPM")
-        self.custos("host", "forget", "web-2")
+        self.custos("host", "forget", "web-2", "--yes")
         self.refused_join("clone", "web-2", "has not proved the TPM that web-2 had", token=token)
         self.reinstall("web-1")
         self.refused_join("web-1", "web-3", "bound to host web-1", "--ek", "ecc-p384")
@@ -61,7 +61,7 @@ class Admission(JoinedSiteTest):
 
     def test_a_quarantine_outlasts_the_binding_and_the_name(self):
         key = self.create_key("web-1", "--owner", "shared")
-        self.custos("trust", "settings", "--open-enrolment", "true")
+        self.custos("trust", "settings", "--open-enrolment", "true", "--yes")
         self.custos("host", "quarantine", "web-1")
         self.assertIn("stays in quarantine", self.custos("host", "forget", "web-1", check=False).stderr)
         self.assertFalse(self.opens("web-1", key))
@@ -70,17 +70,17 @@ class Admission(JoinedSiteTest):
         self.start_agent("web-1", "other", options=("--ek", "ecc-p384"))
         self.assertFalse(self.opens("web-1", key))
         self.reinstall("web-1")
-        self.custos("host", "remove", "web-1")
+        self.custos("host", "remove", "web-1", "--yes")
         self.assert_alerted(0)
         self.join("successor", "web-1")
         self.refused_join("web-1", "other", "in quarantine as web-1.")
         [retired] = (name for name, state in self.states().items() if state == "removed")
-        self.custos("host", "quarantine", retired, "off")
+        self.custos("host", "quarantine", retired, "off", "--yes")
         self.join("web-1", "other")
 
     def test_a_binding_with_one_key_gets_the_further_keys(self):
         s = self.stack
-        self.custos("trust", "settings", "--open-enrolment", "true")
+        self.custos("trust", "settings", "--open-enrolment", "true", "--yes")
         s.add_host("old", KERNEL)
         s.start_host("old")
         host = s.hosts["old"]
@@ -100,10 +100,10 @@ class Admission(JoinedSiteTest):
 
     def test_an_unbound_host_can_be_quarantined(self):
         key = self.create_key("web-1")
-        self.custos("host", "forget", "web-1")
+        self.custos("host", "forget", "web-1", "--yes")
         self.custos("host", "quarantine", "web-1")
         self.refused_join("web-1", "web-1", "host-quarantined")
-        self.custos("host", "quarantine", "web-1", "off")
+        self.custos("host", "quarantine", "web-1", "off", "--yes")
         self.assertTrue(self.opens("web-1", key))
         self.assertNotEqual(self.custos("host", "quarantine", "wbe-1", check=False).returncode, 0)
 
@@ -112,15 +112,15 @@ class Admission(JoinedSiteTest):
         make_native_provider(self.stack, "only", "--hosts", "web-1")
         keys = [self.create_key("web-1", "--owner", "group:web"), self.create_key("web-1"),
                 self.create_key("web-1", "--owner", "shared", provider="only")]
-        self.custos("host", "remove", "web-1")
+        self.custos("host", "remove", "web-1", "--yes")
         self.assertEqual(self.states(), {"web-1": "removed"})
         self.assert_alerted(0)
-        self.custos("host", "quarantine", "web-1", "off")
+        self.custos("host", "quarantine", "web-1", "off", "--yes")
         self.refused_join("successor", "web-1", "not bound to this machine's TPM")
         self.join("web-1")
         self.assertTrue(all(self.opens("web-1", key) for key in keys))
-        self.custos("host", "remove", "web-1")
-        self.custos("host", "forget", "web-1")
+        self.custos("host", "remove", "web-1", "--yes")
+        self.custos("host", "forget", "web-1", "--yes")
         self.join("successor", "web-1")
         self.assertFalse(any(self.opens("successor", key) for key in keys))
         self.assertIn("web-1.former", self.key_hosts())
@@ -129,7 +129,7 @@ class Admission(JoinedSiteTest):
         self.custos("host-group", "create", "web", "--hosts", "web-1")
         own, shared = self.create_key("web-1"), self.create_key("web-1", "--owner", "group:web")
         self.reboot("web-1", NEW_KERNEL, "failed")
-        self.custos("host", "approve", "web-1")
+        self.custos("host", "approve", "web-1", "--yes")
         self.custos("host", "rename", "web-1", "shop")
         self.assertEqual(self.key_hosts(), ["shop", "shop"])
         self.join("successor", "web-1")
@@ -144,14 +144,14 @@ class Admission(JoinedSiteTest):
         self.wait_connected("shop")
         self.custos("host", "replace-tpm", "shop", "--yes")
         self.assertTrue(self.opens("board", own) and self.opens("successor", own))
-        self.custos("host", "give-keys", "shop", "web-1", "--undo")
+        self.custos("host", "give-keys", "shop", "web-1", "--undo", "--yes")
         self.assertFalse(self.opens("successor", own))
 
     def test_approvals_end_with_their_image(self):
         key = self.create_key("web-1")
         self.custos("provider", "set", "disk", "--images", "web-12.8")
         self.reboot("web-1", NEW_KERNEL, "failed")
-        self.custos("host", "approve", "web-1")
+        self.custos("host", "approve", "web-1", "--yes")
         self.assertTrue(self.opens("web-1", key))
         self.custos("image", "delete", "web", "12.8", "--yes")
         self.custos("image", "import", self.folder / "image.json")
@@ -180,16 +180,15 @@ class Admission(JoinedSiteTest):
     def test_a_forgotten_tpm_is_still_recognised(self):
         s, key = self.stack, self.create_key("web-1")
         self.custos("host", "rename", "web-1", "shop")
-        self.custos("host", "forget", "shop")
+        self.custos("host", "forget", "shop", "--yes")
         self.wait_connected("shop")
         self.custos("host", "admit", "shop")
         self.assertTrue(self.opens("web-1", key), "under its former name")
         s.stop("web-1")
-        self.custos("host", "forget", "shop")
+        self.custos("host", "forget", "shop", "--yes")
         self.start_agent("copy", "shop", disk_of="web-1")
         self.assertIn("clone", s.agent("copy", "join", self.token(), check=False).stderr)
         self.wait_connected("shop")
-        self.custos("trust", "settings", "--strict-changes", "true")
         self.assertIn("another TPM than before", self.script("host", "admit", "shop", code=64).stderr)
         self.custos("host", "quarantine", "shop")
         shutil.rmtree(s.hosts["web-1"]["dir"] / "data")
@@ -200,7 +199,7 @@ class Admission(JoinedSiteTest):
         s, file = self.stack, self.folder / "site.yaml"
         s.add_host("old", KERNEL)
         s.start_host("old")
-        self.custos("inventory", "add-member", "fleet", "old",
+        self.custos("inventory", "add-member", "fleet", "old", "--yes",
                     "--url", f"https://127.0.0.1:{s.hosts['old']['port']}",
                     "--certificate", s.hosts["old"]["dir"] / "data/host.crt")
         self.custos("export", "-o", file)
@@ -210,8 +209,8 @@ class Admission(JoinedSiteTest):
         shutil.copytree(data, saved)
         s.start_coordinator()
         for board, is_admitted in (dict(s.hosts["old"]), True), (s.hosts["thief"], False):
-            self.custos("host", "remove", "old")
-            self.custos("host", "forget", "old")
+            self.custos("host", "remove", "old", "--yes")
+            self.custos("host", "forget", "old", "--yes")
             s.stop("old")
             (s.hosts["old"]["dir"] / "data/ak.tpm").unlink(missing_ok=True)
             s.hosts["old"]["tcti"] = board["tcti"]
@@ -220,17 +219,17 @@ class Admission(JoinedSiteTest):
             shutil.rmtree(data)
             shutil.copytree(saved, data)
             s.start_coordinator()
-            self.custos("host", "remove", "old")  # The restored inventory has it again.
+            self.custos("host", "remove", "old", "--yes")  # The restored inventory has it again.
             self.custos("apply", "-f", file)
             self.assertEqual(s.agent("old", "attest", check=False).returncode == 0, is_admitted)
-        self.assertIn("another TPM than before", self.script("host", "admit", "old").stderr)
+        self.assertIn("another TPM than before", self.script("host", "admit", "old", "--yes").stderr)
 
     def test_tokens_end_with_the_rights_of_their_creator(self):
         for change, why in (("user remove user-0", "token"),
                             ("role set user-1 --privileges Custos.ReadInventory", "has lost the right")):
             user = self.user_with("Custos.ManageInventory", "TrustedAdmin.ManageTrustedHosts")
             token = user("host", "join-token").stdout.strip()
-            self.custos(*change.split())
+            self.custos(*change.split(), "--yes")
             self.refused_join("web-2", "web-2", why, token=token)
 
     def test_an_old_file_follows_a_rename(self):
@@ -242,10 +241,10 @@ class Admission(JoinedSiteTest):
 
     def test_attested_needs_a_valid_acceptance(self):
         s = self.stack
-        self.custos("trust", "deny", "stolen", "--host", "web-1")
+        self.custos("trust", "deny", "stolen", "--host", "web-1", "--yes")
         self.assertEqual(s.status_of("web-1")["state"], "attested")
         self.assertEqual(self.states(), {"web-1": "refused"})
-        self.custos("trust", "allow", "stolen")
+        self.custos("trust", "allow", "stolen", "--yes")
         self.assertEqual(self.states(), {"web-1": "attested"})
         s.stop("n1")
         shutil.rmtree(s.nodes["n1"]["dir"] / "hosts")

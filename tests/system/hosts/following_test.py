@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
+from administrator import passphrase_file
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
@@ -26,7 +27,7 @@ class Following(unittest.TestCase):
         s.start_cluster(nodes)
         s.trust_and_image("web-1")
         s.custos("provider", "create", "disk", "--native")
-        s.custos("backup", "create", environment={"HOME": str(folder), "XDG_CONFIG_HOME": ""})
+        s.custos("backup", "create", "--passphrase-file", passphrase_file(s), "--out", folder / "backups")
         for host in s.hosts:
             s.start_host(host)
         s.make_fleet()
@@ -74,10 +75,11 @@ class Following(unittest.TestCase):
         for ending in (("follow", "--stop"), ("strip",), ("leave", service, "--kind", "kms")):
             s.custos("services", "follow", "demo")
             self.assertEqual(self.followed(s), "demo")
-            ended = s.custos("services", *ending, check=False)
+            ended = s.custos("services", *ending, "--yes", check=False)
             self.assertEqual(ended.returncode, 0, ended.stderr)
             self.assertEqual("no longer follow" in ended.stderr, ending[0] != "follow", ended.stderr)
             self.assertIsNone(self.followed(s), ending)
+            s.custos("services", *ending)  # Its result holds, so it needs no consent.
 
     def test_a_file_adds_no_service_of_a_former_node_while_hosts_follow(self):
         s = self.start(("n1",))
@@ -123,7 +125,7 @@ class Following(unittest.TestCase):
 
         def drop_services():
             for one in services:
-                s.custos("services", "leave", one["service"], "--kind", one["kind"])
+                s.custos("services", "leave", one["service"], "--kind", one["kind"], "--yes")
                 s.custos("services", "forget", one["service"], "--kind", one["kind"])
 
         for file, change, action, after in (
@@ -152,7 +154,7 @@ class Following(unittest.TestCase):
             s.stop(old)
             del s.nodes[old]
             through = next(iter(s.nodes))
-            remove = ("cluster", "remove", old, "--node", s.nodes[through]["url"])
+            remove = ("cluster", "remove", old, "--node", s.nodes[through]["url"], "--yes")
             wait_for(f"{old} is removed", lambda r=remove, o=old, t=through: s.custos(*r, check=False) and
                      o not in [m["node"] for m in s.cluster_status(t).get("members", [{"node": o}])])
             s.join(new, through)

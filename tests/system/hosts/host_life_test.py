@@ -60,7 +60,7 @@ class HostLife(unittest.TestCase):
         self.new_mainboard("db-4", "tpm-second")
         line = next(h for h in s.custos_json("host", "list") if h["host"] == "db-4")
         self.assertEqual((line["state"], line["why"]), ("refused", "another TPM than before"))
-        s.custos("host", "forget", "db-4")
+        s.custos("host", "forget", "db-4", "--yes")
         s.wait_state("db-4", "attested")
 
         self.new_mainboard("db-4", "tpm-third")
@@ -74,8 +74,7 @@ class HostLife(unittest.TestCase):
         after = s.custos_json("host", "verdict", "db-4")["ek_spki_sha256"]
         self.assertNotEqual(after, before)
         self.assertIn(after, told["present_tpm"]["endorsement_keys"])
-        self.assertIn("with the TPM that it is bound to",
-                      s.custos("host", "replace-tpm", "db-4", "--yes"))
+        self.assertIn("with the TPM that it is bound to", s.custos("host", "replace-tpm", "db-4"))
 
     def why(self, host):
         """The reason, and the command that allows it."""
@@ -89,12 +88,12 @@ class HostLife(unittest.TestCase):
             reason, command = self.why("web-7")
             self.assertIn(expected, reason)
             if command:
-                s.custos(*shlex.split(command)[1:])
+                s.custos(*shlex.split(command)[1:], "--yes")
         self.assertEqual(s.custos("provider", "why", "disk", "web-7").strip(),
                          "web-7 gets keys of disk.")
         s.custos("host", "quarantine", "web-7", "on")
         self.assertEqual(self.why("web-7")[1], "custos host quarantine web-7 off")
-        s.custos("host", "quarantine", "web-7", "off")
+        s.custos("host", "quarantine", "web-7", "off", "--yes")
         s.custos("host", "attest", "web-7")
 
     def test_a_host_keeps_what_it_has_under_another_name(self):
@@ -122,7 +121,7 @@ class HostLife(unittest.TestCase):
         h = s.hosts["shop-1"]
         s.custos("inventory", "add-member", "fleet", "old-name", "--url",
                  f"https://127.0.0.1:{h['port']}", "--certificate", h["dir"] / "data" / "host.crt")
-        self.assertFalse(s.custos_json("host", "remove", "old-name")["stripped"])
+        self.assertFalse(s.custos_json("host", "remove", "old-name", "--yes")["stripped"])
         self.assertEqual(s.status_of("shop-1")["state"], "attested")
 
     def test_a_node_is_found_at_another_port(self):

@@ -93,7 +93,7 @@ class Changes(Site):
         self.assertIn(f"{BOTH} would lose the keys of disk.", refused.stderr)
         self.assertTrue(self.opens_key("web-1"))
 
-        done = self.script("provider set disk --images wbe")
+        done = self.script("provider set disk --images wbe --yes")
         self.assertEqual(done.stdout, "")
         self.assertIn("warning: provider disk: there is no image wbe: did you mean web?\n", done.stderr)
         self.assertIn(f"warning: {BOTH} will lose the keys of disk.\n", done.stderr)
@@ -105,14 +105,15 @@ class Changes(Site):
         self.assertIn("did you mean web?\nTo allow it: custos provider set disk --images web\n",
                       self.script("provider why disk web-1").stdout)
 
-        self.assertEqual(self.script("provider set disk --images none").stderr,
+        self.assertEqual(self.script("provider set disk --images none --yes").stderr,
+                         "warning: This lets the provider disk admit any image that its other rules allow.\n"
                          f"{BOTH} will be able to get keys of disk.\n")
         self.script("status")
 
     def test_a_group_is_missed_and_its_changes_reach_every_node(self):
         s = self.stack
         self.assertIn("there is no host group hr",
-                      self.script("provider set disk --host-groups hr").stderr)
+                      self.script("provider set disk --host-groups hr --yes").stderr)
         self.assertIn("there is no host group hr.\nTo allow it: custos host-group create hr --hosts web-1",
                       self.script("provider why disk web-1").stdout)
         created = self.script("host-group create hr --hosts web-1,wbe-2,db-*").stderr
@@ -121,7 +122,7 @@ class Changes(Site):
             self.assertIn(words, created)
         for option, effect in (("--add", "be able to get"), ("--remove", "lose the")) * 3:
             self.assertIn(f"1 host (web-2) will {effect} keys",
-                          self.script(f"host-group set hr {option} web-2").stderr)
+                          self.script(f"host-group set hr {option} web-2 --yes").stderr)
             for node in s.nodes:
                 hosts = s.node_json(node, "/config/v1/host-groups/hr")["object"]["hosts"]
                 self.assertEqual("web-2" in hosts, option == "--add", node)
@@ -136,13 +137,13 @@ class Changes(Site):
         file.write_text(re.sub(r"host_groups:\s+- hr\n", "host_groups: []\n", exported))
         self.assertIn('["hr"] -> any host', self.script(f"apply -f {file} --dry-run", code=2).stdout)
         refused = self.person("no", f"apply -f {file}")
-        self.assertEqual(refused.returncode, 65)
-        self.assertIn("lifts an access rule. Type yes", refused.stderr)
-        self.assertIn("disk now admits any host", self.script("provider set disk --host-groups none").stderr)
-        self.script("provider set disk --host-groups hr")
-        lifted = self.script("provider set disk --host-groups none --json")
-        self.assertIn("warning: The provider disk now admits any host", lifted.stderr)
-        self.assertNotIn("admits any host", lifted.stdout)
+        self.assertEqual(refused.returncode, USAGE)
+        self.assertRegex(refused.stderr, "(?s)disk admit any host.*Type yes")
+        self.assertIn("disk admit any host", self.script("provider set disk --host-groups none --yes").stderr)
+        self.script("provider set disk --host-groups hr --yes")
+        lifted = self.script("provider set disk --host-groups none --json --yes")
+        self.assertIn("warning: This lets the provider disk admit any host", lifted.stderr)
+        self.assertIn("admit any host", json.loads(lifted.stdout)["warnings"][0])
         self.script("host-group delete hr")
 
     def test_apply_names_the_hosts_that_would_fail_attestation(self):
@@ -159,9 +160,11 @@ class Changes(Site):
         self.assertIn("IBM as id:00001014", refused.stderr)
         self.assertIn(f"{BOTH} would be denied by x", refused.stderr)
 
-        self.assertIn("1 host (web-2) will be denied by x", self.script("trust deny x --host web-2").stderr)
+        self.assertIn("1 host (web-2) will be denied by x",
+                      self.script("trust deny x --host web-2 --yes").stderr)
         self.assertEqual([self.opens_key(host) for host in HOSTS], [True, False])
-        self.assertIn("1 host (web-2) will no longer be denied by x.", self.script("trust allow x").stderr)
+        self.assertIn("1 host (web-2) will no longer be denied by x.",
+                      self.script("trust allow x --yes").stderr)
         self.script("host attest web-2")
 
     def test_quarantine_records_its_reason_and_counts_the_keys(self):
@@ -170,7 +173,7 @@ class Changes(Site):
         self.assertFalse(self.opens_key("web-2"))
         self.assertIn("stolen", self.script("audit changes").stdout)
         self.stack.agent("web-2", "attest", check=False)
-        self.script("host quarantine web-2 off")
+        self.script("host quarantine web-2 off --yes")
         self.assertTrue(self.opens_key("web-2"))
 
     def test_the_status_waits_for_the_backup_of_a_rotation(self):
@@ -229,7 +232,7 @@ class RegisteredKeys(Site):
         s.wait_state("web-2", "attested")
         s.agent("web-2", "rewrap")
         self.wait_green()
-        self.script(f"provider retire lab --key {old['primary_key']} --force")
+        self.script(f"provider retire lab --key {old['primary_key']} --force --yes")
         status = self.script("status", code=1).stdout
         self.assertRegex(status, r"1 host \(web-1\) CANNOT OPEN KEYS of lab +custos key list --provider lab")
         self.assertRegex(status, "1 registered key needs a primary key that was retired.*custos key forget")
@@ -245,32 +248,33 @@ class RegisteredKeys(Site):
     def test_a_group_names_the_hosts_that_lose_its_keys(self):
         self.script("host-group create pair --hosts web-1,web-2")
         self.addCleanup(self.forget, self.create_key("web-2", "disk", "pair", "--owner", "group:pair"))
-        self.assertIn("(web-1) will lose the keys", self.script("host-group set pair --remove web-1").stderr)
+        self.assertIn("(web-1) will lose the keys",
+                      self.script("host-group set pair --remove web-1 --yes").stderr)
         refused = self.person("no", "host-group set pair --remove web-2")
         self.assertIn("1 host (web-2) would lose the keys of disk.", refused.stderr)
-        self.assertIn("1 host (web-2) will lose the keys", self.script("host-group delete pair").stderr)
+        self.assertIn("1 host (web-2) will lose the keys", self.script("host-group delete pair --yes").stderr)
 
     def test_a_move_counts_the_keys_that_the_host_loses(self):
         for owner in ("host", "shared"):
             self.addCleanup(self.forget, self.create_key("web-1", "disk", owner, "--owner", owner))
         self.assertEqual(self.person("no", "host give-keys web-1 web-2 --move").returncode, USAGE)
         self.assertIn("This moves 1 registered key from web-1 to web-2",
-                      self.script("host give-keys web-1 web-2 --move").stderr)
+                      self.script("host give-keys web-1 web-2 --move --yes").stderr)
 
     def test_a_revocation_with_a_reason_can_be_undone(self):
         key = self.create_key("web-1", "disk", "sold")
         self.addCleanup(self.forget, key)
-        self.script(f"key revoke {key['id']} --reason sold")
+        self.script(f"key revoke {key['id']} --reason sold --yes")
         self.assertRegex(self.person("", "audit changes").stdout,
                          rf"revoked key .*sold.*\n +undo: custos key unrevoke {key['id']}")
 
     def test_the_effect_on_a_host_without_a_verdict_is_unknown(self):
         self.script(f"host bind db-2 --ek {'ab' * 32}")
-        said = self.script("trust deny z --host db-2").stderr
+        said = self.script("trust deny z --host db-2 --yes").stderr
         self.assertIn("the effect on 1 bound host is unknown", said)
         self.assertIn("affects db-2", said)
         self.assertNotIn("matches no host", said)
-        self.script("trust allow z")
+        self.script("trust allow z --yes")
         self.script("host quarantine db-2")
         self.assertEqual(self.script("host-group create later").stderr, "")
 
@@ -278,7 +282,7 @@ class RegisteredKeys(Site):
         s = self.stack
         self.script("host quarantine web-2")
         s.stop("web-2")
-        self.script("host quarantine web-2 off")
+        self.script("host quarantine web-2 off --yes")
         s.start_host("web-2")
         s.wait_state("web-2", "attested")
 
@@ -298,9 +302,9 @@ class RemovedNode(Site):
         wait_for("n2 is known", lambda: "n2" in s.custos_json("cluster", "status"))
         wait_for("the verdict is a second old", lambda: time.time() > stopped + 1)
         s.stop("n2")
-        self.script(f"cluster remove n2 --node {s.nodes['n1']['url']}")
+        self.script(f"cluster remove n2 --node {s.nodes['n1']['url']} --yes")
         wait_for("n2 is gone", lambda: "n2" not in s.custos_json("cluster", "status"))
-        self.assertIn("affects web-1", self.script("trust deny y --ek " + "ab" * 32).stderr)
+        self.assertIn("affects web-1", self.script("trust deny y --yes --ek " + "ab" * 32).stderr)
         s.start_host("web-1")
         s.wait_state("web-1", "attested")
         self.assertNotIn("web-1", self.script("trust deny z --ek " + "cd" * 32).stderr)
@@ -310,7 +314,7 @@ class RemovedNode(Site):
         wait_for("the verdict is on disk", lambda: time.time() > stopped + 2)
         s.stop("n1", signal.SIGKILL)
         s.start_node("n1")
-        self.assertIn("affects web-1", self.script("trust deny y --ek " + "ab" * 32).stderr)
+        self.assertIn("affects web-1", self.script("trust deny y --yes --ek " + "ab" * 32).stderr)
 
 
 class Gaps(Site):

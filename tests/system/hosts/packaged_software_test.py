@@ -49,7 +49,7 @@ class Software(JoinedSiteTest):
         self.on_host("on", "--no-rebuild")
         self.boot(MARKER, packaged("shell", "1"))
         make_native_provider(self.stack, "secrets")
-        self.custos("provider", "set", "secrets", "--claim", "software=packaged")
+        self.custos("provider", "set", "secrets", "--claim", "software=packaged", "--yes")
 
     def new_signer(self, name):
         signer = Signer(self.folder / name)
@@ -137,7 +137,8 @@ class Software(JoinedSiteTest):
         self.custos("software", "allow", "web-1:/usr/bin/shell", sha256(b"x"))
         self.assertEqual((self.refusal(), self.findings()), ("", set()))
 
-        self.assertIn("web-1", self.script("software", "disallow", sha256(b"x")).stderr, "the guard warns")
+        self.assertIn("web-1", self.script("software", "disallow", sha256(b"x"), "--yes").stderr,
+                      "the guard warns")
         self.assertEqual(self.findings(), {"software-foreign"})
         self.assertIn("/dev/shm/.x", self.refusal())
         self.boot(MARKER, packaged("shell", "2"))
@@ -148,14 +149,14 @@ class Software(JoinedSiteTest):
         self.update()
         self.apt_get("upgrade")
         self.assertEqual(self.stack.custos_json("software", "ban", "shell", "2"), [])
-        banned = self.script("software", "ban", "shell-source", "1")
+        banned = self.script("software", "ban", "shell-source", "1", "--yes")
         self.assertRegex(banned.stdout, "web-1 +shell +1 +this-boot")
         self.assertIn("secrets", banned.stderr, "the guard names what the host loses")
         self.assertEqual(self.verdict()["software"]["state"], "foreign")
         self.assertIn("/usr/bin/shell (from shell 1, which is banned)", self.refusal())
         self.custos("undo", self.last_change(), "--yes")
         self.assertEqual(self.refusal(), "")
-        self.custos("software", "unban", "shell", "2")
+        self.custos("software", "unban", "shell", "2", "--yes")
         self.boot(MARKER, packaged("shell", "2"))
         self.assertRegex(self.custos("software", "list", "--package", "shell"), "shell +1 +earlier-boot")
         self.custos("software", "distrust", "test", "--yes")
@@ -167,7 +168,8 @@ class Software(JoinedSiteTest):
         for name in ("tool", "late"):
             self.custos("software", "add", self.repository.add(name, "1"))
         banner = self.user_with("TrustedAdmin.ConfigureHostMetadata")
-        self.assertEqual(banner("software", "ban", "tool").returncode, 0, "although it cannot list the hosts")
+        self.assertEqual(banner("software", "ban", "tool", "--yes").returncode, 0,
+                         "although it cannot list the hosts")
         self.assertIn("tool 1, which is banned", self.refusal())
         self.assertIn("outweighs",
                       self.custos("software", "allow", "web-1:/usr/bin/tool", check=False).stderr)
@@ -296,8 +298,8 @@ class Software(JoinedSiteTest):
             return s.run(self.binaries / "custos", *words,
                          env={"HOME": str(self.folder),
                               "XDG_CONFIG_HOME": str(self.folder / "laptop")}).stdout
-        on_laptop("login", self.custos("admin", "token", "ann").strip())
-        on_laptop("cluster", "rekey", "--yes")
+        on_laptop("login", self.custos("admin", "token", "ann", "--role", "administrator").strip())
+        on_laptop("cluster", "rekey", "--yes", "--passphrase-file", phrase)
         began = time.time()
         wait_for("the host attests under the new keys",
                  lambda: s.agent("web-1", "attest", check=False).returncode == 0

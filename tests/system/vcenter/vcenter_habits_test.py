@@ -36,7 +36,7 @@ class Habits(unittest.TestCase):
         s.start_cluster(("n1",))
         (folder / "password").write_text(PASSWORD)
         s.custos("user", "add", USER, "--roles", "TrustedAdmin", "--password-file", folder / "password")
-        s.custos("user", "set-password", USER, "--password-file", folder / "password")
+        s.custos("user", "set-password", USER, "--password-file", folder / "password", "--yes")
         cls.rest, cls.rpc = (kind(CONTRACT, s.coordinator_port, s.admin / "trusted.pem")
                              for kind in (Client, JsonRpcClient))
         cls.rest.sign_in(USER, PASSWORD)
