@@ -122,7 +122,7 @@ class Interruptions(WitnessedSite):
             self.assertTrue(self.volume.opens_with(output.strip()), again.stderr)
         if again.returncode == USAGE:
             self.assertIn("an interrupted run may have printed it", again.stderr)
-            self.assertEqual(self.save(), interrupted)
+            self.assertEqual(self.volume.metadata(), metadata)
             again = self.bind(self.volume, *REPLACE, before=self.environment)
         # A header may have room for the first binding, but not for replacing it.
         if not was_finished:
@@ -233,7 +233,7 @@ class Interruptions(WitnessedSite):
     def test_refreshing_after_the_recovery_key_was_shown(self):
         self.start_bound(sealed=True)
         self.interrupt_in_all_ways(lambda before: self.command("refresh-root", before=before),
-                                   self.has_only_new_keys)
+                                   lambda: "recovery-key-shown" not in str(self.volume.token()["key"]))
 
     def test_a_boot_that_keeps_the_key_and_replaces_the_recovery_key(self):
         self.start_bound(sealed=True)

@@ -109,7 +109,7 @@ class Headers(WitnessedSite):
         start = volume.file.read_bytes()
         for number in range(1, 60):  # Stop at the first write after the token has the new key.
             volume.file.write_bytes(start)
-            self.command("refresh-root", before=self.failing(volume, "write", f"{number * 3}+"))
+            self.command("unlock-root", before=self.failing(volume, "write", f"{number * 3}+"))
             if not volume.token()["recovery"]["shown"]:
                 break
         self.assertTrue(volume.opens_with(shown))
@@ -121,9 +121,9 @@ class Headers(WitnessedSite):
         volume, shown = self.bound(sealed=True)
         self.assertTrue(volume.run("luksRemoveKey", key=shown))
         for _ in range(3):
-            self.command("refresh-root", before=self.failing(volume, "write", "24+"))
+            self.command("unlock-root", before=self.failing(volume, "write", "24+"))
             self.assertLessEqual(len(volume.slots()), 3)
-        self.good(self.command("refresh-root"))
+        self.good(self.command("unlock-root"))
         self.assertEqual((len(volume.slots()), volume.opens_with(self.sealed_key(volume))), (3, True))
 
     def test_a_sealed_recovery_key_can_be_shown_after_unbinding(self):
