@@ -90,7 +90,7 @@ class Boots(unittest.TestCase):
         self.assertAlmostEqual(unix_seconds, time.time(), delta=600)
 
     def keep_keys(self, provider):
-        self.stack.custos("provider", "set", provider, "--days-without-node", 7)
+        self.stack.custos("provider", "set", provider, "--days-without-node", 7, "--yes")
         self.addCleanup(self.stop_keeping_keys, provider)
 
     def stop_keeping_keys(self, provider):

@@ -73,7 +73,7 @@ class FaultyServer(unittest.TestCase):
     def test_a_server_that_misses_the_days(self):
         self.stack.custos("provider", "set", PROVIDER, "--days-without-node", 0)
         with self.site.cut_off(self.first):
-            self.stack.custos("provider", "set", PROVIDER, "--days-without-node", 7)
+            self.stack.custos("provider", "set", PROVIDER, "--days-without-node", 7, "--yes")
             self.assert_boots()
             for other in set(SERVERS) - {self.first}:
                 self.stack.stop(other)
@@ -85,7 +85,7 @@ class FaultyServer(unittest.TestCase):
     def test_a_quarantine_ends_all_kept_keys_and_a_stale_server_brings_none_back(self):
         s = self.stack
         make_native_provider(s, "files")
-        s.custos("provider", "set", "files", "--days-without-node", 7)
+        s.custos("provider", "set", "files", "--days-without-node", 7, "--yes")
         s.start_host(HOST)
         s.wait_state(HOST, "attested")
         get_key = ("get-key", "--provider", "files", "--create", "--ciphertext", self.site.folder / "key",
@@ -95,7 +95,7 @@ class FaultyServer(unittest.TestCase):
         s.wait_logged(HOST, "host.key_kept")
         s.stop(HOST)
         with self.site.cut_off(self.first):
-            s.custos("host", "quarantine", HOST)
+            self.assertEqual(s.custos("host", "quarantine", HOST, check=False).returncode, 75)
             self.site.reboot()
             with self.site.paused(self.first):
                 self.assertRaisesRegex(Failed, "quarantine", self.site.unlock)
@@ -160,7 +160,7 @@ class FaultyServer(unittest.TestCase):
         self.addCleanup(server.process.wait)
         self.addCleanup(server.process.kill)
         s.create_provider("kms", ports=[server.port])
-        s.custos("provider", "set", "kms", "--days-without-node", 7)
+        s.custos("provider", "set", "kms", "--days-without-node", 7, "--yes")
         s.start_host(HOST)
         s.wait_state(HOST, "attested")
         run(*self.site.command("bind-root", self.site.volume.file, "--password-file", "-", "--provider",

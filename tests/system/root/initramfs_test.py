@@ -138,7 +138,7 @@ class Boots(root_disk_test.Site):
             self.assertFalse((run / "restarted").exists())
 
             self.refuse_at_prompt(kind, f"7.0.{number}")
-            self.stack.custos("host", "approve", HOST)
+            self.stack.custos("host", "approve", HOST, "--yes")
             wait_for("the machine restarts", (run / "restarted").exists)
             self.reboot(f"7.0.{number}")
             self.box.power_on()
@@ -265,7 +265,7 @@ class Boots(root_disk_test.Site):
             box.mount_system(self.type_passphrase("root", volume))
             self.expect_start(kind)
 
-        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7, "--yes")
         for kind in self.initramfses(lambda: box.mount_system("root")):
             self.unlock(kind, before_open="exit 1")
             self.assertIn(f"{volume.uuid}.lease", self.secrets())
