@@ -22,7 +22,7 @@ SKIPPED, DENIED = 77, 77
 NODES, HYPERVISORS = ("n1", "n2", "n3"), ("hv-1", "hv-2")
 # Each host's provider, and the options of its initramfs. Without PCR 15, that cannot prove its phase.
 ROOT_DISKS = {"on-root": ("root", ()), "on-disk": ("disk", ()), "on-unowned": ("unowned", ()),
-              "no-phase": ("disk", ("--pcrs", *map(str, range(10))))}
+              "no-phase": ("disk", ("--pcrs", *map(str, range(15))))}
 
 
 class UpgradedStack(Stack):
