@@ -56,13 +56,21 @@ struct approve_arguments {
 result<std::vector<coordinator::listed_host>> confirmed_hosts(session& s,
                                                               std::span<const std::string> only) {
   constexpr std::size_t attestations_max = 100;
-  const auto is_unconfirmed = [only](const host_state& host) {
-    return host.state == "unconfirmed" && (only.empty() || std::ranges::contains(only, host.host));
+  const auto is_meant = [only](const host_state& host) {
+    return only.empty() || std::ranges::contains(only, host.host);
+  };
+  const auto is_unconfirmed = [&is_meant](const host_state& host) {
+    return host.state == "unconfirmed" && is_meant(host);
+  };
+  // Nodes record nothing of an unknown TPM, so such a host shows its refusal only between attempts.
+  const auto is_trying = [&is_meant](const host_state& host) {
+    return host.state == "attesting" && !host.accepted_boots && is_meant(host);
   };
   CUSTOS_TRY(auto all, read_hosts(s, {}));
   std::size_t asked = 0;
   for (const auto& host : all)
-    if (is_unconfirmed(host) && !s.uses_nodes() && asked++ < attestations_max &&
+    if ((is_unconfirmed(host) || is_trying(host)) && !s.uses_nodes() &&
+        asked++ < attestations_max &&
         !s.ask("POST", below(trusted_hosts(s), "/" + segment(host.host) + "/attest")))
       break; // The warning below covers the rest.
   if (asked != 0) {

@@ -28,7 +28,7 @@ class AnyTpm(FleetTest):
         self.approve("--all", "--trust-tpm")
         key = self.create_key("hpe-2")
 
-        self.custos("host", "forget", "hpe-2")
+        self.custos("host", "forget", "hpe-2", "--yes")
         self.assertFalse(self.attests(server))
         self.assertEqual(self.person(b"yes", "host", "approve", "hpe-2").returncode, 0)
         self.assertTrue(self.opens("hpe-2", key))
@@ -62,7 +62,7 @@ class AnyTpm(FleetTest):
         self.assertNotEqual(s.agent("hpe-1", "get-key", "--ciphertext", keys["hpe-1"][0],
                                     check=False).returncode, 0)
         self.assertIn("token-", self.custos("trust", "list"))
-        self.custos("host", "remove", "hpe-3")
+        self.custos("host", "remove", "hpe-3", "--yes")
         self.assertNotIn("token-", self.custos("trust", "list"))
 
     def test_an_intermediate_is_fetched_only_below_a_trusted_root(self):
@@ -72,9 +72,8 @@ class AnyTpm(FleetTest):
         threading.Thread(target=maker.serve_forever, daemon=True).start()
         self.addCleanup(maker.shutdown)
         fetch = ("trust", "fetch-ca", f"http://127.0.0.1:{maker.server_port}/issuercert.pem")
-        self.script(*fetch, code=64)
         self.script("trust", "fetch-ca", f"file://{s.maker}/issuercert.pem", "--yes", code=65)
-        self.assertIn("nothing was added", self.script(*fetch, "--yes", code=1).stderr)
+        self.assertIn("nothing was added", self.script(*fetch, code=1).stderr)
         self.custos("trust", "add-ca", "root", "--file", s.maker / "swtpm-localca-rootca-cert.pem")
         self.attests(server)
         self.assertEqual(s.status_of(server.name)["check"], "ek-not-trusted")

@@ -60,7 +60,7 @@ class Coverage(FleetTest):
         self.script("image", "import", file, "--unchecked-kernel")
         self.script("image", "import", file)
 
-        self.custos("image", "audit", "bare", "on")
+        self.custos("image", "audit", "bare", "on", "--yes")
         self.script("image", "audit", "bare", "off", "--yes", code=64)
         self.custos("image", "audit", "bare", "off", "--unchecked-kernel")
         export = self.folder / "site.yaml"

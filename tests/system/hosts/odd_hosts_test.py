@@ -3,15 +3,16 @@
 
 import shutil
 
-from joined_site import KERNEL, JoinedSiteTest, main
+from joined_site import KERNEL, JoinedSiteTest, main, named
 
 
 class OddHosts(JoinedSiteTest):
-    def approve_as(self, image, code=0):
+    def approve_as(self, image, code=0, is_unusual=False):
         self.start_agent("web-1")
         self.stack.wait_state("web-1", "failed")
         self.wait_connected("web-1")
-        return self.script("host", "approve", "web-1", "--as-image", image, "--yes", code=code).stderr
+        boot = named(self.stack, "web-1", "--as-image", image) if is_unusual else ()
+        return self.script("host", "approve", "web-1", "--as-image", image, *boot, "--yes", code=code).stderr
 
     def boot_with_unlogged(self, pcr):
         s = self.stack
@@ -29,11 +30,11 @@ class OddHosts(JoinedSiteTest):
 
     def test_values_stand_in_for_the_firmware_but_not_for_a_false_log_of_software(self):
         self.boot_with_unlogged(0)
-        self.assertIn("does not explain PCR 0", self.approve_as("odd"))
+        self.assertIn("does not explain PCR 0", self.approve_as("odd", is_unusual=True))
         self.boot_with_unlogged(4)
-        self.assertIn("no image was imported", self.approve_as("false", code=1))
+        self.assertIn("no image was imported", self.approve_as("false", code=1, is_unusual=True))
         self.stack.hosts["web-1"]["log"].write_bytes(b"")
-        self.assertIn("is empty", self.approve_as("silent"))
+        self.assertIn("is empty", self.approve_as("silent", is_unusual=True))
 
     def test_a_new_tpm_is_listed_only_if_the_former_one_was(self):
         s, key = self.stack, self.create_key("web-1")
