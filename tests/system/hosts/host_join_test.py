@@ -122,7 +122,7 @@ class Joining(unittest.TestCase):
         taken = s.custos("host", "bind", "lab-1", "--ek", foreign.folder / "ek.der", check=False)
         self.assertEqual(taken.returncode, 1, taken.stderr)
         self.assertIn("custos host forget", taken.stderr)
-        s.custos("host", "forget", "lab-1")
+        s.custos("host", "forget", "lab-1", "--yes")
         key = subprocess.run(["openssl", "x509", "-inform", "der", "-in", foreign.folder / "ek.der",
                               "-noout", "-pubkey"], check=True, capture_output=True).stdout
         digest = hashlib.sha256(load_pem_public_key(key).public_bytes(
@@ -135,7 +135,7 @@ class Joining(unittest.TestCase):
         foreign.enrol(node)
         foreign.attest(node, node)
         for host in ("lab-1", "lab-2"):
-            s.custos("host", "forget", host)
+            s.custos("host", "forget", host, "--yes")
 
     def test_a_quarantine_is_known_to_every_gate_when_it_is_told(self):
         s = self.stack
