@@ -1,16 +1,13 @@
 #include "cli/confirm.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
-#include "cli/earlier/missing_routes.hpp"
 
-#include <boost/json.hpp>
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 #include <unistd.h>
 
 namespace custos::cli {
-
-namespace bj = boost::json;
 
 namespace {
 
@@ -50,33 +47,6 @@ bool lacks_privilege(session& s, std::string_view privilege) {
   const auto caller = s.ask("GET", std::string("/api/custos/v1/caller"));
   return caller &&
          std::ranges::count(json::texts_of(json::object_in(*caller), "privileges"), privilege) == 0;
-}
-
-result<consequence> consequence_of(session& s, const std::string& method, const std::string& path,
-                                   const bj::value& body) {
-  CUSTOS_TRY(const auto can_tell, has_dry_runs(s));
-  if (!can_tell)
-    return consequence{
-        "The coordinator runs an earlier release and cannot list the affected hosts.", false};
-  CUSTOS_TRY(const auto told, s.ask(method, path + "?dry_run=true", body));
-  consequence out;
-  CUSTOS_TRY(out.why,
-             needed_text(told, "why", "the coordinator did not report the affected hosts"));
-  const auto* const known = member_of(told, "known");
-  out.known = known != nullptr && *known == bj::value(true);
-  return out;
-}
-
-result<bj::value> change_with_consent(session& s, const std::string& method,
-                                      const result<std::string>& path, const bj::value& body) {
-  if (!path)
-    return path.failure();
-  if (!s.options().yes) {
-    CUSTOS_TRY(const auto hit, consequence_of(s, method, *path, body));
-    if (!hit.why.empty())
-      CUSTOS_CHECK(require_consent(s, hit.why));
-  }
-  return s.ask(method, path, body);
 }
 
 result<void> require_consent(const session& s, const std::string& effect) {

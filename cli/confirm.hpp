@@ -17,25 +17,11 @@ bool environment_says_yes();
 
 /// Passes with --yes, or if a person at a terminal agrees to `effect`, which is whole sentences.
 /// Otherwise it fails with an error that names --yes. Call it before the command's first write.
+/// The guard still asks about what it finds, unless the command then sets remarks().has_consent.
 result<void> require_consent(const session& s, const std::string& effect);
 
 /// Returns whether the coordinator reports that the caller lacks this privilege. It only decides
 /// what to offer, so it returns false if that is unknown.
 bool lacks_privilege(session& s, std::string_view privilege);
-
-/// Whom a change would hit, as the coordinator says.
-struct consequence {
-  std::string why;   ///< for people; empty: nobody
-  bool known = true; ///< false: there may be others
-};
-/// Changes nothing, whatever the coordinator's release.
-result<consequence> consequence_of(session& s, const std::string& method, const std::string& path,
-                                   const boost::json::value& body = {});
-
-/// Makes the change, but first requires consent if it affects a host.
-/// errc::invalid_argument names --yes: nothing has changed.
-result<boost::json::value> change_with_consent(session& s, const std::string& method,
-                                               const result<std::string>& path,
-                                               const boost::json::value& body = {});
 
 } // namespace custos::cli

@@ -4,7 +4,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
-#include "cli/confirm.hpp"
+#include "cli/earlier/missing_routes.hpp"
 #include "cli/earlier/reduced_images.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/warn.hpp"
@@ -58,6 +58,16 @@ std::string imported_in_words(const bj::object& answer, bool audit_only) {
   return out + others + ".";
 }
 
+/// Returns the answer to a dry run of the image's deletion.
+result<bj::object> users_of_image(session& s, const std::string& path) {
+  CUSTOS_TRY(const auto can_tell, has_dry_runs(s));
+  if (!can_tell)
+    return bj::object{
+        {"why", "The coordinator runs an earlier release and cannot list the affected hosts."}};
+  CUSTOS_TRY(const auto answer, s.ask("DELETE", path + "?dry_run=true"));
+  return json::object_in(answer);
+}
+
 /// Deletes the oldest versions beyond the newest, but for those that hosts run and the one that was
 /// imported just now.
 result<void> retire_versions(session& s, const std::string& name, const std::string& imported,
@@ -71,12 +81,13 @@ result<void> retire_versions(session& s, const std::string& name, const std::str
     if (one.object == imported)
       continue;
     CUSTOS_TRY(const auto path, below(base_images_path(s), "/" + segment(one.object)));
-    CUSTOS_TRY(const auto hit, consequence_of(s, "DELETE", path));
-    if (!hit.known)
+    CUSTOS_TRY(const auto users, users_of_image(s, path));
+    const auto why = json::text_of(users, "why");
+    if (!json::is_true(users, "known"))
       return field_error(errc::unavailable, "--keep",
-                         title_of(one) + " and older versions were not deleted. " + hit.why);
-    if (!hit.why.empty()) {
-      warn(title_of(one) + " stays. " + hit.why);
+                         title_of(one) + " and older versions were not deleted. " + why);
+    if (!why.empty()) {
+      warn(title_of(one) + " stays. " + why);
       continue;
     }
     s.allow_only_harmless(true);
@@ -172,7 +183,7 @@ result<bj::value> delete_image(session& s, const delete_arguments& a) {
     return bj::value();
   }
   CUSTOS_TRY(const auto object, single_object(meant, a.name, "delete"));
-  return change_with_consent(s, "DELETE", below(base_images_path(s), "/" + segment(object)));
+  return s.ask("DELETE", below(base_images_path(s), "/" + segment(object)));
 }
 
 } // namespace
