@@ -181,6 +181,10 @@ result<bj::value> call_node(session& s, const member_arguments& a) {
 /// Makes the node leave. Returns the next steps for a person, and the node's last status otherwise.
 result<bj::value> leave_cluster(session& s, const member_arguments& a) {
   CUSTOS_TRY(const auto status, read_cluster_report(s, a.node));
+  if (!status.members.empty() &&
+      !std::ranges::contains(status.members, status.node, &protocol::reported_node::node))
+    return is_for_people(s) ? bj::value("The node has left already.")
+                            : bj::value(protocol::encode(status));
   CUSTOS_CHECK(require_consent(
       s, "The node " + status.node +
              " then gives out no more keys, and can return only with a new token."));

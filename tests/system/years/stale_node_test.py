@@ -16,7 +16,7 @@ class StaleNode(SiteTest):
 
     def setUp(self):
         self.upgrade_recorded_site()
-        self.wait_success(LAPTOP, "custos status")
+        self.wait_result(LAPTOP, "custos status", lambda done: "3 of 3 nodes" in done.stdout)
         self.leader = self.status_of("n1", lambda status: status["leader"])["leader"]
         self.follower, self.other = (name for name in SERVERS if name != self.leader)
 
@@ -75,14 +75,16 @@ class StaleNode(SiteTest):
         self.assertEqual(code, 0, screen)
         self.assertIn("The node has left", screen)
         self.status_of(self.follower, lambda status: "removed" in status.get("problem", ""))
+        self.run_on(LAPTOP, f"custos cluster leave --node {node_url(self.follower)}")
 
-    def test_status_warns_of_a_filling_disk_and_fails_for_a_full_one(self):
+    def test_status_reports_a_filling_disk_and_a_full_one(self):
         self.while_stopped(f"mv {DATA} moved; mkdir {DATA}; mount -t tmpfs -o size=400M disk {DATA}; "
                            f"cp -a moved/. {DATA}")
         self.send_host_to_follower()
         self.run_on(self.follower,
                     f"fallocate -l $(($(df --output=avail {DATA} | tail -1) - 20000))K {DATA}/x")
-        self.assertRegex(self.wait_success(LAPTOP, "custos status"), f"{self.follower} has only . % free")
+        filling = self.wait_result(LAPTOP, "custos status", lambda done: "disk-low" in done.stderr)
+        self.assertRegex(filling.stdout, f"{self.follower} has only . % free")
         self.run_on(self.follower, f"! cat /dev/zero >> {DATA}/x")
         self.wait_result(HOST, GET_KEY, lambda done: done.returncode != 0)
         self.wait_result(LAPTOP, "custos status",
