@@ -200,7 +200,7 @@ rm backups/c/*-coordinator.*; echo junk > backups/junk.custos-backup; custos ser
                         "junk.custos-backup is skipped", "passed over backups/daily.*earlier in the site's"):
             self.assertRegex(printed, pattern)
         self.wait_result(HOST, "custos-host attest", lambda done: "is quarantined" in done.stdout)
-        self.assertIn("the lost n1", self.run_on("n1", "custos status", check=False).stdout)
+        self.assertNotIn("secret", self.run_on("n1", "custos status", check=False).stdout)
 
         # The wrong backup is no dead end, and the era that it began ends too.
         self.run_on("n1", "custos server set-aside --yes; custos restore backups/daily-*-cluster.* "

@@ -133,7 +133,8 @@ systemctl restart custos-host""")
         self.assertIn("refuses gus", self.run_on("n1", "custos admin remove gus --yes", check=False).stderr)
         self.assertIn("Administrators.delete gus",
                       self.run_on("n1", "custos audit changes", check=False).stdout)
-        self.run_on("n1", f"custos admin remove ivy --key-id {key} --yes; custos audit export > records")
+        self.run_on("n1", f"custos admin remove ivy --key-id {key} --yes; "
+                          "custos audit export --log coordinator > records")
         self.site.systemctl("stop", SERVERS)
         # First there is only the coordinator's log, and then only the logs of the restored site.
         for _ in range(2):

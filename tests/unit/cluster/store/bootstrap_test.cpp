@@ -74,7 +74,8 @@ TEST_F(first_node, opens_with_everything_in_place) {
   EXPECT_EQ(node->keys()->issuer, "https://n1.example.org");
   EXPECT_EQ(node->identity().name, "n1");
   const auto state = state_of(*node);
-  EXPECT_EQ(state.revision(), 1U);
+  EXPECT_EQ(state.revision(), 2U);
+  EXPECT_FALSE(state.snapshot()->settings.open_enrolment);
   EXPECT_EQ(state.snapshot()->principals.at("admin").may, role::administrator);
   struct stat found {};
   ASSERT_EQ(::stat(key_file().c_str(), &found), 0);
@@ -299,7 +300,7 @@ TEST_F(first_node, finds_the_commands_that_were_left_until_they_are_forgotten) {
   EXPECT_EQ(eve->document, R"({"role":"administrator"})");
   EXPECT_EQ(eve->actor, "cli");
   EXPECT_TRUE(state_of(*node).apply(*eve).ok());
-  EXPECT_EQ(state_of(*node).revision(), 1U) << "left is not applied";
+  EXPECT_EQ(state_of(*node).revision(), 2U) << "left is not applied";
   ASSERT_TRUE(forget_left_command(*node, eve->operation_id).ok());
   const auto rest = left_commands(*node).value();
   ASSERT_EQ(rest.size(), 1U);
