@@ -2,11 +2,13 @@
 """A site lives through 25 years and through wrong dates, and nobody maintains it. Run by ctest; --binaries is
 the folder of the programs."""
 
-from aging_site import SiteTest, main
+from aging_site import LEFT_BY_UPGRADE, SiteTest, main
 from release.released_site import CURL, HOST, LAPTOP, SERVERS, VOLUME, node_url
 
 # The years after the set-up. The clocks are wrong at -3, 40 and the second 2.
 YEARS = (2, -3, 6, 40, 11, 2, 25)
+# Only the age of the last backup may need attention, and what nobody has done after an upgrade.
+STATUS = f"custos status --ignore backup-old,backup-in-future,night-missed,{LEFT_BY_UPGRADE}"
 
 
 class Decades(SiteTest):
@@ -18,9 +20,7 @@ class Decades(SiteTest):
             self.wait_success(HOST, f"cryptsetup open --test-passphrase --token-only /{VOLUME}")
         self.wait_success(LAPTOP, f"custos trust settings --token-life-s {3600 + step}")
         self.wait_success(LAPTOP, f"custos host attest {HOST}")
-        # Only the age of the last backup may need attention.
-        self.wait_result(LAPTOP, "custos status", lambda done: "3 of 3 nodes" in done.stdout and (
-            done.returncode == 0 or done.stderr.endswith("needs attention: Last backup\n")))
+        self.wait_result(LAPTOP, STATUS, lambda done: "3 of 3 nodes" in done.stdout and done.returncode == 0)
 
     def live(self, switches_off):
         for step, year in enumerate(YEARS):
@@ -34,9 +34,9 @@ class Decades(SiteTest):
         # Root's login has not been used since the set-up.
         self.wait_success("n1", "echo 'twelve or more letters' > phrase; "
                                 "custos backup create --passphrase-file phrase")
-        self.assertIn("ok; none expires", self.wait_success("n1", "custos status"))
+        self.assertIn("ok; none expires", self.wait_success("n1", STATUS))
         self.wait_success(LAPTOP, "custos audit verify --site")
-        self.run_on("n2", "custos login --local; custos status")
+        self.run_on("n2", f"custos login --local; {STATUS}")
         self.run_on(LAPTOP, f"{CURL} --insecure {node_url('n1')}/cluster/v1/ca-undated.pem > ca-undated.crt\n"
                             "openssl verify -no_check_time -check_ss_sig -CAfile ca-undated.crt "
                             ".config/custos/context/admin.crt\n"

@@ -92,7 +92,7 @@ class Year(GuideReader):
         first.power_off()
         self.check_boot_refused("web-1")
         self.type_line("ann", "custos host approve web-1")
-        self.assertIn("accepted already", self.run_on("ann", "custos host approve web-1", check=False).stderr)
+        self.assertIn("accepted already", self.run_on("ann", "custos host approve web-1").stdout)
         self.assertIn("accepted already", self.type_line("ann", "custos host approve --all"))
         self.assertIn("approved already", self.type_line(LAPTOP, "custos host approve web-1 --like"))
         self.check_reboot("web-1", "web-2")

@@ -4,7 +4,7 @@ folder of the programs."""
 
 import json
 
-from aging_site import main
+from aging_site import LEFT_BY_UPGRADE, main
 from bound_site import BIND, BUILD_INITRAMFS, GET_KEY, HOURLY_TIMERS, NOT_YET, BoundSiteTest
 from release.released_site import CURL, HOST, LAPTOP, SERVERS, VOLUME, node_url
 
@@ -13,6 +13,7 @@ RESTORE = "custos restore --take-over --node-key file"
 STORED_SECRET = ".config/custos/backup-passphrase"
 # The recorded site has no recovery secret.
 REKEY_UPGRADED = "custos cluster rekey --yes --secret-file secret"
+STATUS_UPGRADED = f"custos status --ignore {LEFT_BY_UPGRADE}"
 AS_OLD_ROOT = "--cert .config/custos/context/admin.crt --key .config/custos/context/admin.key"
 
 
@@ -25,14 +26,14 @@ class Theft(BoundSiteTest):
         self.upgrade_recorded_site()
         self.site.wait_answer(f"cluster status --node {node_url('n1')}",
                               lambda status: status["common_version"] >= 11)
-        self.wait_success(LAPTOP, "custos status")
+        self.wait_success(LAPTOP, STATUS_UPGRADED)
 
     def move_the_disks(self):
         self.reboot_host()  # The old initramfs and the old header still work.
         self.wait_left("checks its volumes")
         self.run_on(HOST, HOURLY_TIMERS)
         self.wait_left("initramfs must be rebuilt")
-        self.assertIn(f"host {HOST}", self.wait_success(LAPTOP, "custos status"))
+        self.wait_result(LAPTOP, "custos status", lambda done: f"host {HOST}" in done.stdout)
         self.run_on(HOST, f"{BUILD_INITRAMFS}; {HOURLY_TIMERS}")
         self.wait_left("Reboot the host")
         self.run_on(LAPTOP, f"custos cluster rekey --finish --now --yes && exit 1; [ $? = {NOT_YET} ]")
@@ -168,7 +169,7 @@ done
 
     def test_an_upgraded_site_names_the_login_of_init_when_a_server_leaves(self):
         self.upgrade()
-        self.wait_success("n1", "custos status")
+        self.wait_success("n1", STATUS_UPGRADED)
         self.wait_result(LAPTOP, "custos admin list --keys", lambda done: "\nadmin " in done.stdout)
         self.run_on("n1", f"custos backup create --out backups --passphrase-file {STORED_SECRET}; "
                           f"cp {STORED_SECRET} backups/secret")
@@ -287,7 +288,7 @@ systemctl start custos-coordinator""")
 systemctl stop custos-coordinator; {protect} file
 for key in {keys}; do openssl pkey -noout -in $key; done
 systemctl start custos-coordinator""")
-        self.wait_success(LAPTOP, "custos status")
+        self.wait_success(LAPTOP, f"{STATUS_UPGRADED},rekey-unfinished")
 
 
 if __name__ == "__main__":
