@@ -121,7 +121,7 @@ class Year(GuideReader):
                          r"(?s)ann quarantined web-1 again.*missing.*Type yes")
         self.run_on(LAPTOP, "custos host quarantine web-1; custos host quarantine web-1")
         undone = self.run_on(LAPTOP, f"custos undo {self.site.custos('undo')[0]['number']} --yes")
-        self.assertIn("ends that quarantine too", undone.stderr)
+        self.assertIn("ends the quarantine of web-1", undone.stderr)
         self.check_keys("web-1")
         self.follow("When a colleague leaves")
         self.assertNotEqual(self.run_on("ann", "custos host list", check=False).returncode, 0)
@@ -130,6 +130,7 @@ class Year(GuideReader):
         self.type_line(LAPTOP, "custos admin token bob --role administrator")
         for command, hint in (("login LOGIN-TOKEN", "password"), ("host-group create g --hosts x", "undo")):
             self.assertIn(f"custos --site lab {hint}", self.type_line("ann", f"custos --site lab {command}"))
+        self.type_line(LAPTOP, "custos host-group delete g")  # Its unknown host would need attention.
 
     def rotate_and_report(self):
         old = {key["primary_key"] for key in self.site.custos("key list")}

@@ -40,11 +40,13 @@ class Slips(GuideReader):
         self.wait_three_servers()
         self.slip("ann", f"custos login {login}", r"used up.*Ask for a new one\n\Z")
         self.type_line("n2", self.slip("n2", "custos status", "not logged in. On this server, run `(.+?)`"))
-        for line in "custos init prod", "custos init other", f"custos join {used}":
+        self.assertIn("belongs to the site already", self.type_line("n2", f"custos join {used}"))
+        for line in "custos init prod", "custos init other":
             advice = self.slip("n2", line, "is a server already, so nothing was changed.*? `(.+?)`")
         self.assertIn("custos_server_", self.type_line("n2", advice))
         self.slip(LAPTOP, "custos server remove n3", CANCELLED, "no")
-        listed = self.type_line(LAPTOP, self.slip(LAPTOP, "custos server remove n4", "named n4. `(.+?)`"))
+        advice = re.search("named n4.*? `(.+?)`", self.type_line(LAPTOP, "custos server remove n4"))[1]
+        listed = self.type_line(LAPTOP, advice)
         self.assertEqual(re.findall(r"(?m)^(n\d) +up +up", listed), ["n1", "n2", "n3"])
 
     def add_first_host(self):
@@ -60,7 +62,7 @@ class Slips(GuideReader):
         self.type_line("web-1", self.slip("web-1", "custos-host get-key data", "not shown.*`(.+?)`"))
 
     def invite(self):
-        self.slip(LAPTOP, "custos admin token 'Ann Smith'", '"Ann Smith" cannot be used')
+        self.slip(LAPTOP, "custos admin token 'Ann Smith' --role operator", '"Ann Smith" cannot be used')
         self.type_line(LAPTOP, self.slip(LAPTOP, "custos admin remove bob", "nobody named bob.*`(.+?)`"))
         self.slip(LAPTOP, "custos password", "has 5 bytes.*longer", secret="short")
         self.assertIn("ends with a space", type_at_terminal(
@@ -81,10 +83,8 @@ class Slips(GuideReader):
             self.assertEqual(self.site.custos(f"host-group get g{number}")["hosts"], ["web-1", "web-2"])
 
     def shut_out(self):
-        self.slip("ann", "custos host quarantine db-1", CANCELLED, "no")
-        self.type_line("ann", "custos host quarantine db-1 --reason stolen")
-        self.slip(LAPTOP, "custos host quarantine db-1 --reason carried off", "(?s)in quotes.*Cancelled",
-                  "no")
+        self.assertNotIn("Type yes", self.type_line("ann", "custos host quarantine db-1 --reason stolen"))
+        self.slip(LAPTOP, "custos host quarantine db-1 --reason carried off", "in quotes")
         self.assertIn("operator is the name of a login. Its role is administrator",
                       self.type_line(LAPTOP, "custos undo"))
         self.slip(LAPTOP, "custos undo 999", "no change of the last 30 days.*`custos undo`")
