@@ -18,7 +18,7 @@ import three_servers  # pylint: disable=wrong-import-position,wrong-import-order
 YEAR_S = 365 * 86400
 SKIPPED = DENIED = 77
 # The recorded sites have these findings until an administrator acts.
-LEFT_BY_UPGRADE = "backup-not-copied,key-list-open,node-key-in-file,secret-on-server"
+LEFT_BY_UPGRADE = "backup-not-copied,backup-unverified,key-list-open,node-key-in-file,secret-on-server"
 DATE_FILE = "etc/faketimerc"
 
 
