@@ -57,6 +57,7 @@ export function TpmApproval({ host: listed }: { host: Host }): VNode | null {
       title={`Approve the TPM of ${host.host}?`}
       needs="TrustedAdmin.ManageTrustedHosts"
       isPartialPreview
+      statesEffect
       preview={preview}
       run={(form) => approveTpm(host, textIn(form, "digest"), !!textIn(form, "bound"))}
       done={`Approved the TPM of ${host.host}.`}
