@@ -53,6 +53,8 @@ protected:
       r.headers.push_back({"Vmware-Api-Session-Id", how.session});
     if (!how.authorization.empty())
       r.headers.push_back({"Authorization", how.authorization});
+    if (confirms)
+      r.headers.push_back({"Custos-Confirm", "yes"});
     std::optional<http::response> out;
     const auto answered = std::make_shared<std::optional<http::response>>();
     disk.beside([&] {
@@ -192,6 +194,7 @@ TEST_F(access_test, an_operator_approves_only_for_the_image_that_the_host_has) {
         .value()
         .status;
   };
+  confirms = true;
   EXPECT_EQ(status_for("lab", "{}"), 403U);
   EXPECT_NE(status_for("web", R"({"image":"lab"})"), 200U);
   at("n3").away = true;
@@ -302,7 +305,8 @@ TEST_F(access_test, guesses_have_to_wait_and_stale_passwords_do_not) {
 TEST_F(access_test, a_password_that_was_wrong_may_become_right) {
   const asking next{"", "Basic " + crypto::base64(as_bytes("u-Auditor:another good one")), {}};
   EXPECT_EQ(ask("POST", "/api/session", next, "")->status, 401U);
-  EXPECT_EQ(send("PUT", "/custos/v1/users/u-Auditor/password", R"({"password":"another good one"})")
+  EXPECT_EQ(send_confirmed("PUT", "/custos/v1/users/u-Auditor/password",
+                           R"({"password":"another good one"})")
                 .status,
             204U);
   EXPECT_EQ(ask("POST", "/api/session", next, "")->status, 201U);
@@ -329,7 +333,7 @@ TEST_F(access_test, a_change_of_a_user_ends_the_sessions) {
   const auto session_ends = [&](const std::string& method, const std::string& at,
                                 const std::string& body) {
     const auto id = sessions->open("u-Auditor", now).value();
-    EXPECT_EQ(send(method, at, body, {}, admin).status, 204U) << at;
+    EXPECT_EQ(send_confirmed(method, at, body, {}, admin).status, 204U) << at;
     EXPECT_EQ(ask("GET", "/api/session", {id, "", {}})->status, 401U) << at;
   };
   session_ends("PUT", path + "/roles", R"({"roles":["images"]})");
@@ -354,7 +358,8 @@ TEST_F(access_test, users_are_added_listed_and_refused) {
   const auto list = value_of(send("GET", path)).as_array();
   EXPECT_EQ(list.back().at("name").as_string(), "zoe");
   EXPECT_FALSE(list.back().as_object().contains("password"));
-  expect_error(send("POST", path, body("zoe", "Auditor", "twelve chars")), 400, "ALREADY_EXISTS",
+  EXPECT_EQ(send("POST", path, body("zoe", "Auditor", "twelve chars")).status, 201U);
+  expect_error(send("POST", path, body("zoe", "Auditor", "twelve others")), 400, "ALREADY_EXISTS",
                "name");
   expect_error(send("POST", path, body("max", "None", "twelve chars")), 400, "INVALID_ARGUMENT",
                "/roles/0");

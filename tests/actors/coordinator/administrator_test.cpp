@@ -33,7 +33,7 @@ protected:
     auto query = of_ta;
     if (force)
       query["force"] = "true";
-    return send("DELETE", administrators + "/" + name, "", query);
+    return send_confirmed("DELETE", administrators + "/" + name, "", query);
   }
   bj::object listed(const std::string& name) {
     const auto all = value_of(send("GET", administrators, "", of_ta));
@@ -76,7 +76,8 @@ TEST_F(administrator_test, lose_their_access_at_coordinator_and_nodes) {
   EXPECT_EQ(remove("ann").status, 204U);
   EXPECT_EQ(status_for(ann), 403U);
   EXPECT_FALSE(at("n1").objects.contains("principals/ann"));
-  expect_error(remove("ann"), 404, "NOT_FOUND", "name");
+  EXPECT_EQ(send("DELETE", administrators + "/ann", "", of_ta).status, 204U) << "it is done";
+  expect_error(remove("anne"), 404, "NOT_FOUND", "name");
   EXPECT_EQ(remove("audrey").status, 204U) << "whom the options name";
   EXPECT_EQ(status_for(certificates().auditor), 403U);
   EXPECT_EQ(listed("audrey").at("role").as_string(), "none");
@@ -86,7 +87,7 @@ TEST_F(administrator_test, are_not_taken_away_by_mistake) {
   expect_error(remove("alice"), 400, "INVALID_ARGUMENT", "", "it is who asks");
   ASSERT_EQ(add_person("ann", "administrator").status, 201U);
   const auto by_ann = [&](const std::string& name) {
-    return send("DELETE", administrators + "/" + name, "", of_ta, ann);
+    return send_confirmed("DELETE", administrators + "/" + name, "", of_ta, ann);
   };
   EXPECT_EQ(by_ann("alice").status, 204U);
   EXPECT_EQ(remove("ann").status, 403U) << "alice is nobody any more";
@@ -100,9 +101,10 @@ TEST_F(administrator_test, are_refused_by_the_coordinator_while_no_node_answers)
     at(id).away = true;
   EXPECT_EQ(status_for(ann), 200U);
   EXPECT_EQ(listed("ann").at("role_at_nodes").as_string(), "unknown");
-  EXPECT_EQ(remove("ann").status, 503U);
-  EXPECT_EQ(status_for(ann), 200U) << "nobody knows whether others remain";
-  const auto half = remove("ann", true);
+  const auto asked = send("DELETE", administrators + "/ann", "", of_ta);
+  EXPECT_THAT(message_of(asked), testing::HasSubstr("only the coordinator"));
+  EXPECT_EQ(status_for(ann), 200U);
+  const auto half = remove("ann");
   EXPECT_EQ(half.status, 503U);
   EXPECT_THAT(message_of(half), testing::HasSubstr("repeat"));
   EXPECT_EQ(status_for(ann), 403U);

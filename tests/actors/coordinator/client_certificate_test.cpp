@@ -19,6 +19,9 @@ const std::string node_admin = "/keys/v1/admin/providers/vault";
 
 class client_certificate_test : public test::coordinator_fixture {
 protected:
+  const proxied_call& first_post() {
+    return *std::ranges::find(at("n1").calls, "POST", &proxied_call::method);
+  }
   void keep(const std::string& document = R"({"primary_key_id":"key-1","servers":[]})") {
     for (const auto& id : nodes())
       at(id).objects["key-providers/vault"] = document;
@@ -69,7 +72,7 @@ TEST_F(client_certificate_test, gets_a_client_certificate_whose_key_only_a_node_
   const auto a = send("POST", vault + "/client-certificate");
   ASSERT_EQ(a.status, 204U) << a.body;
   EXPECT_EQ(asked("POST " + node_admin + "/client-certificate"), 1U);
-  EXPECT_EQ(at("n1").calls.front().body, R"({"csr":false})");
+  EXPECT_EQ(first_post().body, R"({"csr":false})");
   for (const auto& id : nodes()) {
     EXPECT_EQ(kept(id).at("client_certificate").as_string(), "CERT");
     EXPECT_EQ(kept(id).at("sealed_client_private_key").as_string(), "SEALED") << "sealed once";
@@ -86,7 +89,7 @@ TEST_F(client_certificate_test, gets_a_signing_request) {
   ASSERT_EQ(a.status, 201U) << a.body;
   EXPECT_EQ(value_of(a), bj::parse(R"({"csr":"CSR"})"));
   EXPECT_EQ(value_of(send("GET", vault + "/client-certificate/csr")), value_of(a));
-  EXPECT_EQ(at("n1").calls.front().body, R"({"csr":true})");
+  EXPECT_EQ(first_post().body, R"({"csr":true})");
   EXPECT_EQ(kept("n3").at("client_certificate").as_string(), "");
   expect_error(send("GET", vault + "/client-certificate"), 404, "NOT_FOUND", "client_certificate");
 }
@@ -210,7 +213,7 @@ TEST_F(client_certificate_test, has_a_request_as_long_as_a_key_waits_for_its_cer
             204U);
   EXPECT_EQ(value_of(send("GET", vault + "/client-certificate/csr")),
             bj::parse(R"({"csr":"CSR"})"));
-  EXPECT_LT(send("DELETE", own_path + "/next").status, 300U);
+  EXPECT_LT(send_confirmed("DELETE", own_path + "/next").status, 300U);
   expect_error(send("GET", vault + "/client-certificate/csr"), 404, "NOT_FOUND", "csr");
   EXPECT_EQ(text("client_certificate"), "RENEWED");
 }
@@ -273,7 +276,7 @@ TEST_F(client_certificate_test, is_promoted_once_every_node_uses_it) {
   EXPECT_EQ(message_of(early).find("n1"), std::string::npos);
   EXPECT_EQ(text("client_certificate"), "OLD");
   uses("n2", "next");
-  EXPECT_LT(send("POST", own_path + "/promote", "{}").status, 300U);
+  EXPECT_LT(send_confirmed("POST", own_path + "/promote", "{}").status, 300U);
   EXPECT_EQ(text("client_certificate"), "NEW");
   EXPECT_EQ(text("sealed_client_private_key"), "NEWKEY");
   EXPECT_EQ(text("next_client_certificate"), "-");
@@ -288,7 +291,7 @@ TEST_F(client_certificate_test, is_promoted_by_force_whatever_nodes_say) {
   expect_error(send("POST", own_path + "/promote"), 503, "SERVICE_UNAVAILABLE", "");
   expect_error(send("POST", own_path + "/promote", R"({"force":1})"), 400, "INVALID_ARGUMENT",
                "/force");
-  EXPECT_LT(send("POST", own_path + "/promote", R"({"force":true})").status, 300U);
+  EXPECT_LT(send_confirmed("POST", own_path + "/promote", R"({"force":true})").status, 300U);
   EXPECT_EQ(text("client_certificate"), "NEW");
 }
 
@@ -296,13 +299,14 @@ TEST_F(client_certificate_test, is_dropped) {
   keep_certified();
   make("NEW", "NEWKEY");
   send("POST", vault + "/client-certificate");
-  EXPECT_LT(send("DELETE", own_path + "/next").status, 300U);
+  EXPECT_LT(send_confirmed("DELETE", own_path + "/next").status, 300U);
   EXPECT_EQ(text("client_certificate"), "OLD");
   EXPECT_EQ(text("next_client_certificate"), "-");
-  expect_error(send("DELETE", own_path + "/next"), 404, "NOT_FOUND", "next_client_certificate");
+  EXPECT_EQ(send("DELETE", own_path + "/next").status, 204U);
   for (const auto* node : {"n1", "n2", "n3"})
     uses(node, "next");
-  expect_error(send("POST", own_path + "/promote"), 404, "NOT_FOUND", "next_client_certificate");
+  EXPECT_EQ(send("POST", own_path + "/promote").status, 204U);
+  EXPECT_EQ(text("client_certificate"), "OLD");
 }
 
 // ---- the password -------------------------------------------------------------------------------

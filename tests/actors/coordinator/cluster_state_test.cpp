@@ -9,7 +9,7 @@ namespace {
 namespace bj = boost::json;
 using ::testing::ElementsAre;
 
-const std::string clusters = "/vcenter/trusted-infrastructure/trust-authority-clusters";
+const std::string state_path = "/vcenter/trusted-infrastructure/trust-authority-clusters";
 const std::string remediate = "/custos/v1/trust-authority-clusters/ta/remediate";
 
 class cluster_state_test : public test::authority_fixture {
@@ -24,34 +24,34 @@ protected:
 
 TEST_F(cluster_state_test, is_told_of_every_cluster) {
   EXPECT_EQ(
-      value_of(send("GET", clusters, "", {}, certificates().auditor)),
+      value_of(send("GET", state_path, "", {}, certificates().auditor)),
       bj::parse(R"([{"cluster":"empty","state":"DISABLE"},{"cluster":"ta","state":"ENABLE"}])"));
-  EXPECT_EQ(value_of(send("GET", clusters, "", {{"state", "ENABLE"}})),
+  EXPECT_EQ(value_of(send("GET", state_path, "", {{"state", "ENABLE"}})),
             bj::parse(R"([{"cluster":"ta","state":"ENABLE"}])"));
-  EXPECT_EQ(value_of(send("GET", clusters, "", {{"cluster", "empty\nnothing"}})),
+  EXPECT_EQ(value_of(send("GET", state_path, "", {{"cluster", "empty\nnothing"}})),
             bj::parse(R"([{"cluster":"empty","state":"DISABLE"}])"));
-  expect_error(send("GET", clusters, "", {{"state", "on"}}), 400, "INVALID_ARGUMENT", "state");
-  expect_error(send("GET", clusters, "", {{"clusters", "ta"}}), 400, "INVALID_ARGUMENT",
+  expect_error(send("GET", state_path, "", {{"state", "on"}}), 400, "INVALID_ARGUMENT", "state");
+  expect_error(send("GET", state_path, "", {{"clusters", "ta"}}), 400, "INVALID_ARGUMENT",
                "clusters");
-  EXPECT_EQ(value_of(send("GET", clusters + "/ta")),
+  EXPECT_EQ(value_of(send("GET", state_path + "/ta")),
             bj::parse(R"({"cluster":"ta","state":"ENABLE"})"));
   for (const auto* id : {"nowhere", "prod"})
-    expect_error(send("GET", clusters + "/" + id), 404, "NOT_FOUND", "cluster", id);
+    expect_error(send("GET", state_path + "/" + id), 404, "NOT_FOUND", "cluster", id);
 }
 
 TEST_F(cluster_state_test, does_not_hide_clusters_behind_one_that_is_away) {
   for (const auto& id : nodes())
     at(id).away = true;
-  const auto list = value_of(send("GET", clusters));
+  const auto list = value_of(send("GET", state_path));
   ASSERT_EQ(list.as_array().size(), 2U);
   EXPECT_EQ(list.at(1).at("state").as_string(), "DISABLE");
   EXPECT_NE(list.at(1).at("custos_problem").as_string().find("cannot be reached"),
             std::string::npos);
-  expect_error(send("GET", clusters + "/ta"), 503, "SERVICE_UNAVAILABLE", "");
+  expect_error(send("GET", state_path + "/ta"), 503, "SERVICE_UNAVAILABLE", "");
 }
 
 TEST_F(cluster_state_test, is_changed_at_every_node_before_the_answer) {
-  EXPECT_EQ(send("PATCH", clusters + "/ta", R"({"state":"DISABLE"})").status, 204U);
+  EXPECT_EQ(send("PATCH", state_path + "/ta", R"({"state":"DISABLE"})").status, 204U);
   for (const auto& id : nodes()) {
     EXPECT_EQ(stored(id).at("services_enabled"), false) << id;
     EXPECT_THAT(at(id).calls.back().headers,
@@ -59,24 +59,24 @@ TEST_F(cluster_state_test, is_changed_at_every_node_before_the_answer) {
         << id;
   }
   EXPECT_EQ(audit.back().action, "ti:TrustAuthorityClusters.update");
-  EXPECT_EQ(object_of(send("GET", clusters + "/ta")).at("state").as_string(), "DISABLE");
-  const auto id = send_task("PATCH", clusters + "/ta", R"({"state":"ENABLE"})");
+  EXPECT_EQ(object_of(send("GET", state_path + "/ta")).at("state").as_string(), "DISABLE");
+  const auto id = send_task("PATCH", state_path + "/ta", R"({"state":"ENABLE"})");
   EXPECT_EQ(task(id).at("status").as_string(), "SUCCEEDED");
   EXPECT_EQ(task(id).at("custos_targets").as_array().size(), 3U);
-  EXPECT_EQ(object_of(send("GET", clusters + "/ta")).at("state").as_string(), "ENABLE");
+  EXPECT_EQ(object_of(send("GET", state_path + "/ta")).at("state").as_string(), "ENABLE");
 }
 
 TEST_F(cluster_state_test, stays_as_it_is_where_nothing_good_is_said) {
-  EXPECT_EQ(send("PATCH", clusters + "/ta", "{}").status, 204U) << "unset: no change";
+  EXPECT_EQ(send("PATCH", state_path + "/ta", "{}").status, 204U) << "unset: no change";
   for (const auto& [body, field] : std::vector<std::pair<std::string, std::string>>{
            {"", ""},
            {"[]", ""},
            {R"({"state":"OFF"})", "/state"},
            {R"({"state":1})", "/state"},
            {R"({"state":"ENABLE","more":1})", "/more"}})
-    expect_error(send("PATCH", clusters + "/ta", body), 400, "INVALID_ARGUMENT", field, body);
-  expect_error(send("PATCH", clusters + "/nowhere", "{}"), 404, "NOT_FOUND", "cluster");
-  expect_error(send("PATCH", clusters + "/empty", "{}"), 503, "SERVICE_UNAVAILABLE", "cluster");
+    expect_error(send("PATCH", state_path + "/ta", body), 400, "INVALID_ARGUMENT", field, body);
+  expect_error(send("PATCH", state_path + "/nowhere", "{}"), 404, "NOT_FOUND", "cluster");
+  expect_error(send("PATCH", state_path + "/empty", "{}"), 503, "SERVICE_UNAVAILABLE", "cluster");
   EXPECT_EQ(at("n1").count("PUT"), 0U);
 }
 

@@ -3,6 +3,7 @@
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "cluster/config/image_file.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/protocol/impact/consent.hpp"
 #include "tests/actors/coordinator/released_privileges.hpp"
 
 #include <utility>
@@ -178,6 +179,8 @@ coordinator_fixture::answers coordinator_fixture::start(
   r.body = body;
   r.query = std::move(query);
   r.peer = peer;
+  if (confirms)
+    r.headers.push_back({protocol::confirm_header, "yes"});
   r.remote = "192.0.2.7:40000";
   auto out = std::make_shared<std::vector<http::response>>();
   disk.beside([&] {
@@ -194,6 +197,15 @@ http::response coordinator_fixture::send(const std::string& method, const std::s
   run();
   EXPECT_EQ(out->size(), 1U) << method << " " << path;
   return out->empty() ? http::response{} : out->front();
+}
+
+http::response coordinator_fixture::send_confirmed(
+    const std::string& method, const std::string& path, const std::string& body,
+    std::map<std::string, std::string, std::less<>> query, const crypto::certificate& peer) {
+  const bool before = std::exchange(confirms, true);
+  auto answer = send(method, path, body, std::move(query), peer);
+  confirms = before;
+  return answer;
 }
 
 std::string coordinator_fixture::send_task(const std::string& method, const std::string& path,

@@ -86,6 +86,11 @@ protected:
                       const std::string& body = {},
                       std::map<std::string, std::string, std::less<>> query = {},
                       const crypto::certificate& peer = certificates().administrator);
+  /// Sends a call with the header that gives consent.
+  http::response send_confirmed(const std::string& method, const std::string& path,
+                                const std::string& body = {},
+                                std::map<std::string, std::string, std::less<>> query = {},
+                                const crypto::certificate& peer = certificates().administrator);
   /// The id of the task that was begun.
   std::string send_task(const std::string& method, const std::string& path,
                         const std::string& body = {});
@@ -136,6 +141,7 @@ protected:
       coordinator::task_book::open(task_store, [] { return now; }).value();
   /// Hosts that do not answer are tried again; then a test has to move time.
   bool insists = false;
+  bool confirms = false; ///< While this is set, every call gives consent.
   std::map<std::string, std::chrono::milliseconds> extra_times; ///< By path, for the last call.
   /// Tokens are their secrets in hex.
   std::shared_ptr<coordinator::host_joining> joining = [this] {

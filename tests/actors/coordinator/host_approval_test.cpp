@@ -38,7 +38,7 @@ protected:
 
 TEST_F(host_approval_test, is_asked_of_the_node_that_knows_best_and_the_host_attests) {
   at("n2").instead["GET " + at_node + "/approval"] = test::json_answer(R"({"boot":"b1"})");
-  const auto a = send("POST", one_host + "/approve", R"({"change":"kernel 1 -> 2"})");
+  const auto a = send_confirmed("POST", one_host + "/approve", R"({"change":"kernel 1 -> 2"})");
   ASSERT_EQ(a.status, 200U) << a.body;
   EXPECT_EQ(bj::value(object_of(a)), bj::parse(R"({"host":"h1","image":"web",
       "change":"kernel 1 -> 2","id":"aa","attested":true})"));
@@ -67,33 +67,33 @@ TEST_F(host_approval_test, is_for_the_newest_boot_although_its_node_has_a_slow_c
   const auto shown = object_of(send("GET", one_host));
   EXPECT_EQ(shown.at("node"), "n2");
   EXPECT_FALSE(shown.contains("boot_order"));
-  EXPECT_EQ(send("POST", one_host + "/approve").status, 200U);
+  EXPECT_EQ(send_confirmed("POST", one_host + "/approve").status, 200U);
   EXPECT_EQ(at("n1").count("POST") + at("n3").count("POST"), 0U);
 }
 
 TEST_F(host_approval_test, tells_why_the_host_has_no_token_yet) {
   says("failed", "the host has Secure Boot switched off");
-  const auto told = object_of(send("POST", one_host + "/approve"));
+  const auto told = object_of(send_confirmed("POST", one_host + "/approve"));
   EXPECT_FALSE(told.at("attested").as_bool());
   EXPECT_EQ(told.at("details").as_string(), "the host has Secure Boot switched off");
   at("h1").away = true;
-  const auto away = object_of(send("POST", one_host + "/approve"));
+  const auto away = object_of(send_confirmed("POST", one_host + "/approve"));
   EXPECT_FALSE(away.at("attested").as_bool());
   EXPECT_FALSE(away.at("details").as_string().empty());
   EXPECT_TRUE(known->remove_member("prod", "h1"));
-  EXPECT_FALSE(object_of(send("POST", one_host + "/approve")).at("attested").as_bool());
+  EXPECT_FALSE(object_of(send_confirmed("POST", one_host + "/approve")).at("attested").as_bool());
 }
 
 TEST_F(host_approval_test, ends_where_the_node_refuses) {
   at("n2").instead["POST " + at_node + "/approve"] =
       http::problem(field_error(errc::revision_conflict, "/change", "it differs by now: kernel 3"));
-  const auto other = send("POST", one_host + "/approve", R"({"change":"kernel 1 -> 2"})");
+  const auto other = send_confirmed("POST", one_host + "/approve", R"({"change":"kernel 1 -> 2"})");
   EXPECT_EQ(other.status, 500U);
   EXPECT_THAT(message_of(other), testing::HasSubstr("kernel 3"));
   EXPECT_EQ(at("h1").count("POST"), 0U);
   for (const auto& node : nodes())
     judged(node, 10, false);
-  EXPECT_THAT(message_of(send("POST", one_host + "/approve")),
+  EXPECT_THAT(message_of(send_confirmed("POST", one_host + "/approve")),
               testing::HasSubstr("custos host attest"));
 }
 
@@ -107,8 +107,11 @@ TEST_F(host_approval_test, shows_the_gains_since_an_acceptance_by_another_node) 
   at("n3").away = true;
   EXPECT_EQ(value_of(send("GET", one_host + "/approval")), bj::parse(R"({"host":"h1",
       "image":"lab-2","image_name":"lab","boot":"b1","last_image":"web","last_accepted":10,
-      "unsure_nodes":["n3"],"gains":["lab-keys"]})"));
-  const auto approved = object_of(send("POST", one_host + "/approve"));
+      "unsure_nodes":["n3"],"gains":["lab-keys"],
+      "unusual":"it moves from the image web to lab"})"));
+  expect_error(send_confirmed("POST", one_host + "/approve"), 400, "INVALID_ARGUMENT", "unusual");
+  const auto approved = object_of(
+      send_confirmed("POST", one_host + "/approve", R"({"boot":"b1"})", {{"unusual", "true"}}));
   EXPECT_EQ(approved.at("from_image"), "web");
   EXPECT_THAT(audit.back().detail, testing::HasSubstr("lab-keys"));
 }
@@ -126,7 +129,8 @@ TEST_F(host_approval_test, cannot_be_rejected_before_all_nodes_are_upgraded) {
 }
 
 TEST_F(host_approval_test, is_for_those_who_manage_hosts) {
-  EXPECT_EQ(send("POST", one_host + "/approve", "", {}, certificates().auditor).status, 403U);
+  EXPECT_EQ(send_confirmed("POST", one_host + "/approve", "", {}, certificates().auditor).status,
+            403U);
   EXPECT_EQ(send("DELETE", one_host + "/boots/00aa", "", {}, certificates().auditor).status, 403U);
   for (const auto& node : nodes())
     EXPECT_TRUE(at(node).calls.empty());

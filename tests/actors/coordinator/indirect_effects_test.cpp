@@ -29,6 +29,8 @@ protected:
     r.path = "/api/custos/v1" + path;
     r.body = bj::serialize(body);
     r.headers.push_back({"Vmware-Api-Session-Id", sessions->open("ann", now).value()});
+    if (confirms)
+      r.headers.push_back({"Custos-Confirm", "yes"});
     http::response out;
     out.status = 0;
     disk.beside(
@@ -96,6 +98,7 @@ TEST_F(indirect_effects_test, hosts_are_added_and_moved_freely_while_enrolment_i
 
 TEST_F(indirect_effects_test, closed_enrolment_guards_new_hosts_and_join_tokens) {
   store_at_nodes("settings/settings", R"({"open_enrolment": false})");
+  confirms = true;
   expect_needs(hosts, "POST", "/clusters/prod/members", place("https://h9", own, "h9"));
   expect_needs(hosts, "POST", "/clusters/prod/join-tokens", {{"url", "https://c"}});
 }

@@ -42,7 +42,7 @@ protected:
   }
   http::response retire(const std::string& key,
                         std::map<std::string, std::string, std::less<>> how = {}) {
-    return send("DELETE", lab + "/primary-keys/" + key, "", std::move(how));
+    return send_confirmed("DELETE", lab + "/primary-keys/" + key, "", std::move(how));
   }
   http::response confirm(const std::string& keys) {
     return send("POST", lab + "/primary-keys/confirm-backup", R"({"keys":)" + keys + "}");
@@ -132,7 +132,8 @@ TEST_F(primary_key_test, is_retired_when_it_is_an_old_one) {
   counted("a", now - 31 * day);
   expect_error(retire("a"), 400, "INVALID_ARGUMENT", "key");
   expect_error(retire("a", {{"force", "true"}}), 400, "INVALID_ARGUMENT", "key");
-  expect_error(retire("c"), 404, "NOT_FOUND", "key");
+  EXPECT_EQ(retire("c").status, 204U) << "it may have been retired";
+  expect_error(retire("no-id"), 404, "NOT_FOUND", "key");
   EXPECT_LT(confirm(R"(["b"])").status, 300U);
   EXPECT_LT(retire("a").status, 300U);
   ASSERT_EQ(kept().at("primary_keys").as_array().size(), 1U);

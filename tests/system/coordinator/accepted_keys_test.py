@@ -97,7 +97,8 @@ class Keys(KeySite):
         ann = self.add_person("ann")
         self.stack.stop("n1")
         self.assertIn("the nodes still accept",
-                      self.run_as(None, "admin", "remove", "ann", "--key-id", key_id(ann)[:8], "--yes").stderr)
+                      self.run_as(None, "admin", "remove", "ann", "--key-id", key_id(ann)[:8],
+                                  "--yes").stderr)
         self.assertEqual(self.call(self.coordinator, "GET /api/custos/v1/clusters", person=ann)[0], 403)
         self.stack.start_node("n1")
         wait_for("the node learns of it", lambda: self.statuses(ann) == REFUSED)
@@ -132,7 +133,7 @@ class Keys(KeySite):
     def test_a_certificate_names_the_role_that_stays_at_the_coordinator(self):
         self.add_person("ann")
         done = self.run_as(None, "cluster", "certificate", "--name", "ann", "--role", "auditor", "--out-dir",
-                           self.folder / "x", "--node", self.stack.nodes["n1"]["url"])
+                           self.folder / "x", "--node", self.stack.nodes["n1"]["url"], "--yes")
         self.assertIn("at the coordinator, this key has the role administrator", done.stderr)
         self.assertIn("role_at_coordinator: administrator", done.stdout)
 

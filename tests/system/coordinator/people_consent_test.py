@@ -3,11 +3,12 @@
 behind when they are refused, and change nothing when they are repeated (docs/authority/people.md)."""
 
 import json
+import shutil
 import time
 
 from released import FAKETIME_SETTINGS, preloaded
 from small_site import SmallSite, code_of, main
-from stack import wait_for
+from stack import Stack, wait_for
 
 USAGE, UNAVAILABLE, SECRET = 64, 69, "A" * 32
 API = "/api/custos/v1"
@@ -109,10 +110,13 @@ class PeopleConsent(SmallSite):
 
     def test_a_removal_without_a_majority_says_what_it_has_done(self):
         s, ann = self.stack, self.accept(self.run_line("admin token ann --role operator").stdout)
-        s.join("n2")
-        s.stop("n2")
-        self.assertIn("only the coordinator", wait_for("the majority is lost", lambda: (
-            text := self.run_line("admin remove ann", USAGE).stderr) and "coordinator" in text and text))
+        for name in "n2", "n3":
+            s.join(name, "n1")
+        s.wait_voters(tuple(s.nodes))
+        for name in "n2", "n3":
+            s.stop(name)
+        wait_for("the question names the lost majority",
+                 lambda: "only the coordinator" in self.run_line("admin remove ann", USAGE).stderr)
         self.assertTrue(self.is_logged_in(ann))
         partly = self.run_line("admin remove ann --yes", UNAVAILABLE).stderr
         self.assertIn("the coordinator refuses ann", partly)
@@ -124,27 +128,50 @@ class PeopleConsent(SmallSite):
                  lambda: s.custos("admin", "remove", "ann", "--yes", check=False).returncode == 0)
         self.assertNotIn("ann", s.custos("admin", "list"))
 
+    def restart_after(self, days):
+        s = self.stack
+        clock = {**FAKETIME_SETTINGS, "LD_PRELOAD": preloaded(self.folder / "before_faketime.so"),
+                 "FAKETIME": f"+{days}d"}
+        s.stop("n1")
+        s.stop("coordinator")
+        s.start = lambda name, *command, env=None: Stack.start(
+            s, name, *command, env={**(env or {}), **clock})
+        s.start_node("n1")
+        s.leader("n1")
+        s.start_coordinator()
+
     def test_an_open_list_closes_after_thirty_days(self):
         s = self.stack
         closes = s.custos_json("admin", "policy", "--open-list", "--yes")["closes"]
-        clock = {**FAKETIME_SETTINGS, "LD_PRELOAD": preloaded(self.folder / "before_faketime.so")}
-        start = s.start
-
-        def pass_days(days):
-            s.stop("n1")
-            s.stop("coordinator")
-            s.start = lambda name, *command, env=None: start(
-                name, *command, env={**(env or {}), **clock, "FAKETIME": f"+{days}d"})
-            s.start_node("n1")
-            s.leader("n1")
-            s.start_coordinator()
-
-        pass_days(29)
+        self.restart_after(29)
         policy = s.custos_json("admin", "policy")
         self.assertEqual((policy["closed"], policy["closes"]), (False, closes))
-        pass_days(31)
+        self.restart_after(31)
         wait_for("the list is closed", lambda: s.custos_json("admin", "policy")["closed"])
         self.assertNotIn("closes", s.custos_json("admin", "policy"))
+
+    def test_a_list_without_an_administrator_stays_open(self):
+        s, auditors = self.stack, [self.add_person(name, "--read-only") for name in ("ann", "bob", "cleo")]
+        self.run_line(f"user add boss --roles administrator {self.password('boss')}")
+        self.run_line("admin policy --open-list --yes")
+        self.run_line("admin remove admin --force --yes")
+        for ending in "crt", "key":  # The harness calls with these files.
+            shutil.copy(f"{auditors[0]}.{ending}", s.admin / f"admin.{ending}")
+        self.restart_after(31)
+
+        def listed():
+            return json.loads(self.call(self.node, "GET /cluster/v1/key-list", person=auditors[0])[1])
+
+        # Each of the coordinator's rounds reports the keys that it has seen in use.
+        for person in auditors[1:]:
+            self.call(self.coordinator, f"GET {API}/caller", person=person)
+            wait_for("a round has passed", lambda name=person.name: any(
+                key["owner"] == name and key["used"] for key in listed()["keys"]))
+        self.assertFalse(listed()["policy"]["closed"])
+        s.custos("--user", "boss", "--user-password-file", self.folder / "boss", "admin", "add", "dora",
+                 "--role", "administrator", "--out-dir", self.folder,
+                 environment={"CUSTOS_CERT": "", "CUSTOS_KEY": ""})
+        wait_for("the list is closed", lambda: listed()["policy"]["closed"])
 
 
 if __name__ == "__main__":
