@@ -315,7 +315,9 @@ result<bj::value> unrevoke_key(session& s, const one_key_arguments& a) {
 
 result<bj::value> forget_key(session& s, const one_key_arguments& a) {
   const auto found = read_registered_key(s, a.id);
-  if (!found && found.failure().code == errc::not_found && found.failure().field == "id")
+  // The same error comes for a cluster that does not exist, and then there is no list either.
+  if (!found && found.failure().code == errc::not_found &&
+      s.ask("GET", registered_keys_path(s, "?limit=1")))
     return wants_key_json(s) ? bj::value(bj::object{{"id", a.id}, {"forgotten", 0}})
                              : bj::value("The register has no key " + a.id + ".");
   CUSTOS_CHECK(found);

@@ -211,7 +211,8 @@ class Owners(Site):
         for key in (own, shared):
             self.opens("web-1", key)
             self.refused("web-2", key, "limited to the host group hypervisors")
-        self.assertEqual(s.custos("host-group", "delete", "hypervisors", "--yes", check=False).returncode, 1)
+        self.assertEqual(s.custos("host-group", "delete", "hypervisors", "--yes", check=False).returncode,
+                         FORBIDDEN)
         s.custos("host-group", "set", "hypervisors", "--add", "web-2")
         for key in (own, shared):
             self.opens("web-2", key)
