@@ -7,6 +7,7 @@
 #include "messages/clock.hpp"
 
 #include "messages/protocol/keyprovider/register/key_label.hpp"
+#include <algorithm>
 #include <chrono>
 #include <ranges>
 #include <utility>
@@ -46,6 +47,14 @@ std::vector<audit_record> claims_in(const rewrap_batch& b) {
                     owner_detail(*b.job->provider, owner_of(after->identity));
   }
   return out;
+}
+
+/// The agent labels the keys that it keeps for the running system, which may have got a root key
+/// from an earlier release. The copy in a volume's header is for the initramfs, and has no label.
+bool renews_root_key_for_system(const rewrap_batch& b) {
+  return decode_key_label(b.job->label).kept &&
+         std::ranges::any_of(b.items,
+                             [](const rewrap_item& item) { return is_root_volume(item.context); });
 }
 
 error put_off(std::string why, std::uint32_t retry_after_s) {
@@ -296,7 +305,9 @@ void key_provider_actor::finish_rewrap(const batch_ptr& b) {
   record.detail = summary_of(*b);
   write_audit(std::move(record), [this, b](bool on_record) {
     const auto days =
-        days_to_keep(*b->job->provider, b->items, b->outcomes, b->job->who.in_initramfs);
+        renews_root_key_for_system(*b)
+            ? 0U
+            : days_to_keep(*b->job->provider, b->items, b->outcomes, b->job->who.in_initramfs);
     if (on_record)
       b->answer(keys_rewrapped{std::move(b->outcomes), days});
     else

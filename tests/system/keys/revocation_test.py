@@ -249,6 +249,18 @@ class Revocation(unittest.TestCase):
         volume = {"provider": "native", "context": b64(b"root:0b8f2f0e-5c1d-4a57-9a53-3d2b1c6e7f80")}
         volume["ciphertext"] = self.ask_agent(op="generate", **volume)["ciphertext"]
         self.assertEqual(self.ask_agent(op="rewrap-key", **volume)["days_without_node"], 7)
+        # An agent labels the keys that it keeps for the running system.
+        url, path = self.urls[0], "/keys/v1/providers/native/"
+        item = {"context": volume["context"]}
+        item["ciphertext"] = self.one.ask_key(url, path + "generate", item,
+                                              self.tokens["one"]).json()["ciphertext"]
+        for label, days in ((b"{}", 7), (b'{"kept":true}', None)):
+            renewal = self.one.post(url, path + "rewrap", {"keys": [item]},
+                                    "--cert", self.one.folder / "tls.crt",
+                                    "--key", self.one.folder / "tls.key",
+                                    "--header", f"Authorization: Bearer {self.tokens['one']}",
+                                    "--header", f"Custos-Key-Label: {b64(label)}")
+            self.assertEqual((renewal.status, renewal.json().get("days_without_node")), (200, days))
         self.stack.custos("provider", "set", "native", "--claim", "phase=system", "--yes")
         self.assertEqual(self.ask_agent(op="rewrap-key", **volume)["days_without_node"], 0)
 
