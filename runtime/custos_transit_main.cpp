@@ -80,10 +80,12 @@ void add_commands(CLI::App& app, new_client& client) {
   auto* const add = command("add", "Create the token of a program");
   auto* const remove = command("remove", "Revoke the token of a program");
   command("list", "List the programs that have a token");
-  for (auto* const c : {add, remove})
+  for (auto* const c : {add, remove}) {
     c->add_option("name", client.name, "Name of the program; its ciphertexts are bound to it")
         ->required()
         ->check(object_name_check());
+    c->add_flag("--yes", client.yes, "Confirm the end of a token; a terminal asks instead");
+  }
   add->add_option("--provider", client.provider, "Key provider for new keys; default: transit")
       ->check(object_name_check());
   add->add_option("--also-open", client.also_open,
@@ -127,7 +129,7 @@ int main(int argc, char** argv) try {
   if (app.app().got_subcommand("add"))
     done = add_and_check(options, client);
   else if (app.app().got_subcommand("remove"))
-    done = remove_client(options.programs, client.name);
+    done = remove_client(options.programs, client.name, client.yes);
   else if (app.app().got_subcommand("list"))
     done = list_clients(options.programs);
   else

@@ -6,6 +6,7 @@
 #include "adapters/files/output_file.hpp"
 #include "adapters/files/secret_file.hpp"
 #include "adapters/octets/fields.hpp"
+#include "adapters/process/consent.hpp"
 
 #include <algorithm>
 #include <iostream>
@@ -127,6 +128,9 @@ result<void> add_client(const fs::path& folder, const new_client& wanted) {
     return field_error(errc::too_large, "--also-open",
                        "expected at most " + std::to_string(key_sources_max) +
                            " sources. Name those that are still needed");
+  if (existing)
+    CUSTOS_CHECK(
+        runtime::require_consent(wanted.yes, "This ends the current token of " + wanted.name));
   const auto token = new_client_token(wanted.name);
   record.token_sha256 = crypto::digest(crypto::hash_alg::sha256, {token.reveal_secret()});
   CUSTOS_CHECK(write_client_token(wanted, token));
@@ -136,15 +140,16 @@ result<void> add_client(const fs::path& folder, const new_client& wanted) {
   return {};
 }
 
-result<void> remove_client(const fs::path& folder, const std::string& name) {
+result<void> remove_client(const fs::path& folder, const std::string& name, bool yes) {
   const auto file = client_file(folder, name);
-  ::mkdir(removed_clients(folder).c_str(), 0700); // A failure shows in the next step.
-  if (::rename(file.c_str(), client_file(removed_clients(folder), name).c_str()) != 0) {
-    if (errno != ENOENT || ::access(file.c_str(), F_OK) == 0)
-      return files::disk_error("cannot delete", file);
+  if (::access(file.c_str(), F_OK) != 0 && errno == ENOENT) {
     std::cerr << "There is no program " << name << ". See `custos-transit list`.\n";
     return {};
   }
+  CUSTOS_CHECK(runtime::require_consent(yes, "This ends the token of " + name));
+  ::mkdir(removed_clients(folder).c_str(), 0700); // A failure shows in the next step.
+  if (::rename(file.c_str(), client_file(removed_clients(folder), name).c_str()) != 0)
+    return files::disk_error("cannot delete", file);
   CUSTOS_CHECK(files::sync_folder(folder));
   std::cerr << "Removed " << name << ". To decrypt its data, add it again under the same name.\n";
   return {};

@@ -20,12 +20,13 @@ struct new_client {
   std::string token_file; ///< If it is empty, the token goes to standard output.
   bool replace = false;
   std::vector<std::string> also_open; ///< If it is empty, the program keeps all its sources.
+  bool yes = false;
 };
 /// Writes a new token and then the program's record. Fails if the program or the token's file
-/// exists, unless `replace` is set.
+/// exists, unless `replace` is set. Replacing a token needs consent.
 result<void> add_client(const std::filesystem::path& folder, const new_client& wanted);
-/// Deletes a program's record. Fails with errc::not_found if there is none.
-result<void> remove_client(const std::filesystem::path& folder, const std::string& name);
+/// Deletes a program's record. That needs consent, unless there is none.
+result<void> remove_client(const std::filesystem::path& folder, const std::string& name, bool yes);
 /// Prints one line for each program. Fails afterwards if a record could not be read.
 result<void> list_clients(const std::filesystem::path& folder);
 

@@ -121,11 +121,11 @@ class TransitApi(unittest.TestCase):
 
     def test_a_ciphertext_needs_a_source_that_its_program_has_had(self):
         def add(*options):
-            return self.transit("add", self.name, "--replace", *options).stdout.strip()
+            return self.transit("add", self.name, "--replace", "--yes", *options).stdout.strip()
 
         self.stack.custos("host-group", "create", "everyone", "--hosts", "*")
         sealed = self.ok("encrypt/k", plaintext="YQ==")["ciphertext"]
-        self.transit("remove", self.name)
+        self.transit("remove", self.name, "--yes")
         self.assertEqual(self.call("decrypt/k", add("--host-group", "everyone"), ciphertext=sealed)[0], 200)
         status, text = self.call("decrypt/k", add("--also-open", "transit:everyone"), ciphertext=sealed)
         self.assertEqual((status, text.split()[-2:]), (400, ["--also-open", "transit"]))
@@ -158,18 +158,22 @@ class TransitApi(unittest.TestCase):
         self.assertEqual(tokens, [(0, tokens[0][1])] * 2)
         other = self.transit("add", "repeated", "--token-file", file, "--provider", "other")
         self.assertIn("--replace", other.stderr)
-        self.assertEqual([self.transit("remove", "repeated").returncode for _ in range(2)], [0, 0])
+        self.assertEqual([self.transit("remove", "repeated", *yes).returncode for yes in (["--yes"], [])],
+                         [0, 0])
 
     def test_tokens_are_replaced_and_removed_at_once(self):
         sealed = self.ok("encrypt/k", plaintext="YQ==")["ciphertext"]
         for wrong in ("", self.name, self.token[:-1], f"../programs/{self.token}"):
             self.assertEqual(self.call("decrypt/k", wrong, ciphertext=sealed)[0], 403)
         self.assertIn("--replace", self.transit("add", self.name).stderr)
-        new = self.transit("add", self.name, "--replace").stdout.strip()
+        for unconfirmed in (("add", self.name, "--replace"), ("remove", self.name)):
+            self.assertEqual(self.transit(*unconfirmed).returncode, 64)
+        self.ok("decrypt/k", ciphertext=sealed)
+        new = self.transit("add", self.name, "--replace", "--yes").stdout.strip()
         self.assertEqual(self.call("decrypt/k", ciphertext=sealed)[0], 403)
         self.assertEqual(self.call("decrypt/k", new, ciphertext=sealed), (200, {"plaintext": "YQ=="}))
         self.assertIn(f"{self.name}: provider transit", self.transit("list").stdout)
-        self.assertEqual(self.transit("remove", self.name).returncode, 0)
+        self.assertEqual(self.transit("remove", self.name, "--yes").returncode, 0)
         self.assertEqual(self.call("decrypt/k", new, ciphertext=sealed)[0], 403)
 
     def test_an_existing_token_file_is_kept(self):
@@ -184,7 +188,7 @@ class TransitApi(unittest.TestCase):
         file.touch()
         for before, after in ((0o640, 0o640), (0o644, 0o600)):
             file.chmod(before)
-            self.transit("add", self.name, "--replace", "--token-file", file)
+            self.transit("add", self.name, "--replace", "--yes", "--token-file", file)
             self.assertEqual(file.stat().st_mode & 0o777, after)
             self.assertEqual(self.call("datakey/wrapped/k", file.read_text().strip())[0], 200)
 

@@ -228,7 +228,7 @@ class Owners(Site):
         self.opens("web-2", (file, key))
         self.assertIn("machine-keys-shared", self.findings_about("guests"))
         s.custos("host-group", "create", "both", "--hosts", "web-1,web-2")
-        s.custos("provider", "set", "guests", "--machine-group", "both")
+        s.custos("provider", "set", "guests", "--machine-group", "both", "--yes")
         self.opens("web-2", (file, key))
         self.assertNotIn("machine-keys-shared", self.findings_about("guests"))
 
