@@ -167,20 +167,24 @@ done
         self.wait_success(LAPTOP, REKEY_UPGRADED)
         self.assertEqual([key for key in keys_once_all_servers_have_one() if key["id"] in former], [])
 
-    def test_an_upgraded_site_names_the_login_of_init_when_a_server_leaves(self):
+    def test_an_upgraded_site_ends_the_login_of_init_when_its_server_leaves(self):
+        use_stolen_key = (f"{CURL} --insecure --cert stolen/admin.crt --key stolen/admin.key "
+                          f"{node_url('n2')}/cluster/v1/status")
         self.upgrade()
         self.wait_success("n1", STATUS_UPGRADED)
         self.wait_result(LAPTOP, "custos admin list --keys", lambda done: "\nadmin " in done.stdout)
         self.run_on("n1", f"custos backup create --out backups --passphrase-file {STORED_SECRET}; "
                           f"cp {STORED_SECRET} backups/secret")
         self.copy("n1", "backups", LAPTOP)
+        self.copy("n1", ".config/custos/context", LAPTOP, "stolen")
+        self.run_on(LAPTOP, use_stolen_key)
         self.site.systemctl("stop", ["n1"])
-        done = self.wait_result(LAPTOP, "custos server remove n1 --yes", lambda done: done.returncode == 0)
-        self.assertIn("custos admin remove admin --key-id", done.stderr)
+        self.wait_success(LAPTOP, "custos server remove n1 --yes")
+        self.assert_fails(LAPTOP, use_stolen_key, "error: 40")
         self.site.renew(*SERVERS)
         self.copy(LAPTOP, "backups", "n2")
-        done = self.run_on("n2", f"{RESTORE} backups --passphrase-file backups/secret")
-        self.assertIn("custos admin remove admin --key-id", done.stderr)
+        self.run_on("n2", f"{RESTORE} backups --passphrase-file backups/secret")
+        self.assert_fails(LAPTOP, use_stolen_key, "error: 40")
 
     def test_a_lost_servers_key_that_an_open_list_has_collected_ends_with_the_next_restore(self):
         use_stolen_key = (f"{CURL} --insecure --cert stolen/coordinator.crt --key stolen/coordinator.key "
