@@ -78,9 +78,9 @@ result<std::string> check_named_step(const session& s, const approval_names& nam
       text::printable("The boot of " + step.host + " is UNUSUAL: " + unusual + ".");
   if (asks_person(s))
     return sentence + " Approve it only if you know why. ";
-  return missing_option("--boot", sentence + " Review it with " + dry_run_for(step) +
-                                      ", and if you expected it, add --boot " +
-                                      text::shell_word(step.id) + ".");
+  return missing_option(
+      "--boot", sentence + " Review it with --dry-run, and if you expected it, add --boot " +
+                    text::shell_word(step.id) + ".");
 }
 
 void report_left_out(session& s, const std::string& host, const std::string& why) {

@@ -236,6 +236,16 @@ result<approval_step> plan_named_host(session& s, const approve_arguments& a, ho
                                            " is in quarantine, which an administrator ends "
                                            "with `custos host quarantine " +
                                            text::shell_operand(host.host) + " off`");
+  if (is_check_of_tpm(host.check) && !includes_tpms(s, a)) {
+    const auto untrusted = "the TPM of " + host.host + " is not trusted for it. ";
+    if (!host.awaits_approval && s.uses_nodes())
+      return make_error(errc::attestation_failed, untrusted + "Only a coordinator can trust it");
+    if (!host.awaits_approval)
+      return field_error(errc::invalid_argument, "--trust-tpm",
+                         untrusted + "To see it, run " + command +
+                             " --dry-run`, and to trust it, " + command + " --trust-tpm --yes`");
+    host.check.clear();
+  }
   if (const auto kind = rollback_of(s, host.host); kind != rollback_kind::none) {
     if (a.like)
       return field_error(errc::invalid_argument, "--like",
@@ -246,16 +256,6 @@ result<approval_step> plan_named_host(session& s, const approve_arguments& a, ho
     return make_error(errc::attestation_failed,
                       host.host + " is refused for its TPM's clock, and has to wait or leave its "
                                   "quarantine first. `custos host list` shows which");
-  if (is_check_of_tpm(host.check) && !includes_tpms(s, a)) {
-    if (!host.awaits_approval)
-      return make_error(errc::attestation_failed,
-                        "the TPM of " + host.host + " is not trusted for it. " +
-                            (s.uses_nodes()
-                                 ? "Only a coordinator can trust it"
-                                 : "To see it, run " + command + " --dry-run`, and to trust it, " +
-                                       command + " --trust-tpm --yes`"));
-    host.check.clear();
-  }
   return plan_approval(s, host, preview);
 }
 

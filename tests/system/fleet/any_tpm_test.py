@@ -22,7 +22,7 @@ class AnyTpm(FleetTest):
         self.first_host()
         server = self.add("hpe", 2)
         self.assertIn("--trust-tpm", self.approve("--all").stderr)
-        self.assertIn("--trust-tpm --yes", self.approve("hpe-2", code=1).stderr)
+        self.assertIn("--trust-tpm --yes", self.approve("hpe-2", code=64).stderr)
         self.person(b"no", "host", "approve", "hpe-2")
         self.assertFalse(self.attests(server))
         self.approve("--all", "--trust-tpm")

@@ -62,7 +62,7 @@ class Coverage(FleetTest):
 
         self.custos("image", "audit", "bare", "on", "--yes")
         self.script("image", "audit", "bare", "off", "--yes", code=64)
-        self.custos("image", "audit", "bare", "off", "--unchecked-kernel")
+        self.custos("image", "audit", "bare", "off", "--unchecked-kernel", "--yes")
         export = self.folder / "site.yaml"
         self.custos("export", "-o", export)
         self.custos("image", "delete", "bare", "--yes")

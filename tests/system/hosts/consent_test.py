@@ -115,7 +115,9 @@ class Consent(unittest.TestCase):
         for command in ("provider delete spare", "trust remove again", "image delete xen"):
             with self.subTest(command):
                 self.goes(self.script(*command.split()))
-                self.assertEqual(self.script(*command.split()).returncode, 1, "it is gone")
+                again = self.script(*command.split())
+                self.assertEqual(again.returncode, 0, again.stderr)
+                self.assertRegex(again.stderr, "(?i)there is no|nothing", "it is gone")
 
 
 class EarlierCoordinator(http.server.BaseHTTPRequestHandler):

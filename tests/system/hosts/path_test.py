@@ -110,10 +110,10 @@ class WholePath(unittest.TestCase):
         page = pathlib.Path(__file__).parents[1] / "attestation-by-hand.md"
         blocks = re.findall(r"^```sh\n(.*?)^```$", page.read_text(), re.MULTILINE | re.DOTALL)
         self.assertGreater(len(blocks), 5)
-        self.addCleanup(self.stack.custos, "host", "forget", self.foreign.name)
+        self.addCleanup(self.stack.custos, "host", "forget", self.foreign.name, "--yes")
         for kind in ("rsa", "ecc"):
             # Each makes another attestation key, and a host is bound to one.
-            self.stack.custos("host", "forget", self.foreign.name)
+            self.stack.custos("host", "forget", self.foreign.name, "--yes")
             folder = self.folder / f"by-hand-{kind}"
             folder.mkdir()
             done = subprocess.run(
@@ -287,7 +287,7 @@ class WholePath(unittest.TestCase):
             states = {k["kid"]: k["state"] for k in s.custos_json("token", "keys")}
             self.assertEqual(states, {**{k: "signs" for k in kids[:4]}, ahead: "published"})
 
-            s.custos("token", "forget", kids[1])
+            s.custos("token", "forget", kids[1], "--yes")
             for url in self.urls:
                 wait_for(f"{url} refuses it", lambda u=url: self.foreign.ask_key(
                     u, GENERATE, {}, tokens[2]).status == 401, 5)
@@ -298,7 +298,7 @@ class WholePath(unittest.TestCase):
             kids.pop(1)
         finally:
             for kid in kids:
-                s.custos("token", "forget", kid)
+                s.custos("token", "forget", kid, "--yes")
         self.assertTrue(self.opens(self.token), "the key made with the cluster is there for ever")
         self.assertEqual(jwt.get_unverified_header(self.foreign.attest(*self.urls[:2]))["alg"],
                          "ES256")
@@ -535,7 +535,7 @@ class WholePath(unittest.TestCase):
         self.assertEqual(whole["first"], 1)
         self.assertGreater(whole["checkpoints"], 1)
         s.custos("audit", "verify", "--node", node, "--checkpoint", kept)
-        s.custos("audit", "verify")  # the coordinator's
+        s.custos("audit", "verify", "--log", "coordinator")
         tail = [json.loads(line) for line in s.custos(
             "--json", "audit", "tail", "--all-nodes", "--lines", "100000").splitlines()]
         self.assertEqual(sum(r["sequence"] == 1 for r in tail), len(s.nodes))

@@ -127,7 +127,8 @@ class UntrustedText(unittest.TestCase):
         for host, shell in (("web-1", "/bin/sh"), ("web-2", "/bin/bash")):
             command = s.custos("provider", "why", "disk", host).split("To allow it: ")[1]
             self.assertNotRegex(command, CONTROLS)
-            subprocess.check_output([shell, "-c", command], cwd=s.folder, env=environment)
+            subprocess.check_output([shell, "-c", command.rstrip() + " --yes"], cwd=s.folder,
+                                    env=environment)
             self.assertFalse((s.folder / "ran").exists(), command)
             self.assertTrue(s.custos_json("provider", "why", "disk", host)["gets_keys"], command)
 
