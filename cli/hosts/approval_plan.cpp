@@ -22,7 +22,6 @@
 #include "messages/protocol/host_documents.hpp"
 
 #include <map>
-#include <utility>
 
 namespace custos::cli {
 namespace bj = boost::json;
@@ -44,12 +43,7 @@ result<protocol::host_report> settle_tpm(session& s, const approval_step& step) 
   if (now.digest != step.tpm->digest)
     return make_error(errc::revision_conflict,
                       step.host + " has shown another TPM meanwhile. Repeat the command");
-  // Only the coordinator knows whether a forgotten host had another TPM, and then asks.
-  const bool had_consent =
-      std::exchange(s.remarks().has_consent, s.remarks().has_consent && !admits);
-  auto posted = post_for_host(s, step.host, admits ? "/admit" : "/replace-tpm");
-  s.remarks().has_consent = had_consent;
-  CUSTOS_TRY(const auto answer, std::move(posted));
+  CUSTOS_TRY(const auto answer, post_for_host(s, step.host, admits ? "/admit" : "/replace-tpm"));
   warn_of_missed_keys(s, answer, step.host, step.host);
   CUSTOS_TRY(status, attest_again(s, step.host));
   status.error = text_in(answer, "details").value_or(status.error);

@@ -190,7 +190,8 @@ std::string describe_tpm_step(const approval_step& step, const untrusted_tpm& tp
     out += "  It REPLACES the former TPM and gets all its keys. A stolen disk in another machine "
            "looks the same.\n";
   else if (step.admits)
-    out += "  The host is not bound to any TPM, and is admitted with this one.\n";
+    out += "  The host is not bound to any TPM, and is admitted with this one.\n"
+           "  If it had another TPM before, a stolen disk in another machine looks the same.\n";
   if (step.replaces_tpm && is_terminal)
     out += "  You cannot undo this.\n";
   return out;
