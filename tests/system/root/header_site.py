@@ -125,10 +125,10 @@ class HeaderSite(Site):
         self.volumes.mkdir()
 
     def command(self, *arguments, given="", before=()):
-        """Reboots before unlock-root if the system is running, and starts the system for the commands that
-        need its agent. Several boots in a row share one reset of the TPM, which saves most of their time."""
+        """Reboots before unlock-root, because only the first initramfs of a boot gets a key. Starts the
+        system for the commands that need its agent."""
         is_running = HOST in self.stack.children
-        if arguments[0] == "unlock-root" and is_running:
+        if arguments[0] == "unlock-root":
             self.reboot()
         elif arguments[0] in ("bind-root", "unbind-root", "refresh-root", "get-key") and not is_running:
             self.good(self.command("leave-initramfs"))
