@@ -90,7 +90,7 @@ class Kept(JoinedSiteTest):
 
         log = ("--event-log", host["log"])
         _, first = add_version(13, *log, "--ima-log", host["ima"], "--secure-boot", "log",
-                               "--pcrs", "0-4,6-9,12,14")
+                               "--pcrs", "0-4,6-9,12-14")
         self.custos("image", "delete", "web", "12.8", "--yes")
         self.start_agent("web-1")
         s.wait_state("web-1", "attested")
