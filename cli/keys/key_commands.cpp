@@ -17,6 +17,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <iostream>
 #include <map>
 #include <set>
@@ -204,10 +205,19 @@ const key_row* best_key_copy(const key_rows& entries, const std::string& host) {
   return best;
 }
 
-/// Keeps a context file that has survived the ciphertext, if it has the same content.
+bool has_ciphertext(const std::string& path, byte_view ciphertext) {
+  if (std::error_code unreadable; !std::filesystem::is_regular_file(path, unreadable))
+    return false;
+  const auto stored = files::read_file(path, kek_ciphertext_bytes_max, "the ciphertext");
+  return stored && *stored == to_bytes(ciphertext);
+}
+
+/// Keeps a ciphertext or context file that exists, if it has the same content.
 result<void> write_recovered_key(const std::string& path, byte_view ciphertext, byte_view context) {
   constexpr unsigned mode = 0640;
-  CUSTOS_CHECK(files::check_new_output(path));
+  const bool is_recovered = has_ciphertext(path, ciphertext);
+  if (!is_recovered)
+    CUSTOS_CHECK(files::check_new_output(path));
   CUSTOS_TRY(const auto target, files::find_output(path));
   if (target.is_stream && !context.empty())
     return field_error(errc::invalid_argument, "--out",
@@ -218,6 +228,8 @@ result<void> write_recovered_key(const std::string& path, byte_view ciphertext, 
     return field_error(errc::already_exists, context_path, "the file holds a different context");
   if (!existing && !context.empty())
     CUSTOS_CHECK(files::write_new_output(context_path, std::array{context}, mode));
+  if (is_recovered)
+    return {};
   return files::write_new_output(path, std::array{ciphertext}, mode);
 }
 
@@ -374,7 +386,8 @@ void add_key_commands(command_set& commands) {
                       show_key);
   const auto [recover, r] = add_one_key_command(
       commands, group, "recover", "Write the register's copy of a lost ciphertext", recover_key);
-  add_file(recover, "--out", r.out, "File for the ciphertext, which must not exist")->required();
+  add_file(recover, "--out", r.out, "File for the ciphertext, which must not have other content")
+      ->required();
   recover->add_option("--host", r.host, "Take this host's copy; default: the newest");
   const auto [revoke, v] = add_one_key_command(
       commands, group, "revoke", "Make the nodes refuse one key, whichever host asks", revoke_key);

@@ -198,7 +198,8 @@ class Register(unittest.TestCase):
         self.assertEqual((second["host"], second["name"]), ("web-1", r"x\x1b[2J\x0aforged"))
         copy = self.folder / "shared-copy.ckek"
         self.assertEqual(s.custos("key", "recover", key_id, "--out", copy, check=False).returncode, USAGE)
-        s.custos("key", "recover", key_id, "--host", "db-1", "--out", copy)
+        for _ in range(2):
+            s.custos("key", "recover", key_id, "--host", "db-1", "--out", copy)
         self.assertEqual(copy.read_bytes(), file.read_bytes())
         self.assertNotIn(key.strip(), s.custos("--output", "json", "key", "show", key_id))
 
