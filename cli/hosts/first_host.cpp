@@ -335,6 +335,7 @@ result<void> approve_as_image(session& s, const first_host_request& asked) {
     shown["version"] = asked.version;
     sentence += " Version " + asked.version + " accepts its boot too.";
   }
+  s.remarks().has_consent = true; // The question has named these hosts, if there are any.
   auto others =
       asked.like ? approve_each(s, equal, shown["others"].emplace_array()) : result<void>();
   s.show(s.options().output == "json" ? bj::value(shown) : bj::value(sentence));

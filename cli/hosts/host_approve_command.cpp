@@ -183,6 +183,7 @@ result<bool> confirm_plan(const session& s, const approve_arguments& a, const ap
     std::cout << describe_plan(boots) << also;
     CUSTOS_CHECK(require_consent(
         s, explicit_part + (boots.empty() ? "Approve it?" : "This approves " + what + " above.")));
+    s.remarks().has_consent = true; // That was the question for all steps.
     return true;
   }
   auto names = text::joined(std::span(hosts).first(std::min(hosts.size(), named_hosts_max)));
@@ -336,6 +337,7 @@ result<void> offer_firmware_left(session& s, const approve_arguments& a, bool is
   }
   CUSTOS_CHECK(require_consent(s, text::printable("The boot of " + host + " is approved already. " +
                                                   describe_offer(*offer))));
+  s.remarks().has_consent = true;
   return approve_firmware(s, *offer);
 }
 

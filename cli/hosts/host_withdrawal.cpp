@@ -31,6 +31,7 @@ result<void> withdraw_boots(session& s, const std::string& host) {
     CUSTOS_CHECK(require_consent(s, "This withdraws " + count +
                                         (boots.size() == 1 ? " boot of " : " boots of ") + host +
                                         ". While it runs a withdrawn boot, it gets no keys."));
+  s.remarks().has_consent = true;
   bj::array withdrawn;
   result<void> outcome;
   for (auto& shown : boots) {

@@ -137,8 +137,10 @@ result<void> approve_from_host(session& s, const firmware_arguments& a) {
                        a.host + " belongs to the image " + offer.image + ", not to " + a.image +
                            ". Name that image, or another host");
   // Otherwise the coordinator asks if other versions of the image change.
-  if (!offer.adds.empty() || !offer.new_parts.empty())
+  if (!offer.adds.empty() || !offer.new_parts.empty()) {
     CUSTOS_CHECK(require_consent(s, text::printable(describe_offer(offer))));
+    s.remarks().has_consent = true;
+  }
   CUSTOS_CHECK(approve_firmware(s, offer));
   s.say("Refused hosts try again by themselves. To skip the wait, run `custos host attest --all`.");
   return {};

@@ -112,6 +112,7 @@ result<bj::value> set_updates(session& s, const updates_arguments& a) {
       CUSTOS_TRY(rule.signers, shown_signers(s, a.name, objects));
       CUSTOS_CHECK(require_consent(s, "Its hosts may then boot every kernel and boot loader with "
                                       "such a signature, with any initrd."));
+      s.remarks().has_consent = true;
     }
   const auto updates = a.state == "on" ? bj::value(protocol::encode(rule)) : bj::value();
   auto answer = change_images(s, objects, {{"updates", updates}});
