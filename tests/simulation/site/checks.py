@@ -137,13 +137,15 @@ def check_refusal(w, records):
 
 
 def check_consent(w, config_before, open_before):
-    """Without consent, a step takes no key except by a quarantine, and lifts no restriction."""
+    """Without consent, a step approves no boot, lifts no restriction, and takes keys only by a quarantine."""
     if w.is_earlier or any(CONSENT.search(line) for line, _ in w.answers):
         return
     lost = [f"{host} has lost {key}" for machine, host, key in open_before
             if key in w.model.keys and w.model.may_open(w.model.machines[machine], key) is False and
             not w.config.is_quarantined(host, w.model.machines[machine].tpm)]
-    if effects := lost + w.config.lifted_since(config_before):
+    approved = [f"a boot of {name} is approved" for name, host in w.config.hosts.items()
+                if host.approvals - config_before.hosts.get(name, host).approvals]
+    if effects := lost + approved + w.config.lifted_since(config_before):
         w.complain("a step needs no consent", f"{w.answers[-1][0]}: {', '.join(effects)}")
 
 

@@ -85,8 +85,13 @@ def admitted(w):
                         and len(w.config.hosts[name].approvals) < APPROVALS_MAX), "approvals", is_basic=True)
 def approve(w, name):
     machine = w.model.machine_of(name)
-    if done := w.change(f"--json host approve {name}", "POST",
-                        f"{AUTHORITY}/attestation/hosts/{name}/approve", {}):
+    words, path = f"--json host approve {name}", f"{AUTHORITY}/attestation/hosts/{name}/approve"
+    done = w.change(words, "POST", path, {})
+    # A move to another image must be named.
+    if not done and "--boot" in done.text and (review := w.look(f"{words} --dry-run")):
+        boot = review.json[0]["boot"]
+        done = w.change(f"{words} --boot {boot}", "POST", f"{path}?unusual=true", {"boot": boot})
+    if done:
         label = stored_labels(w)[done.json["image"]]
         image = w.config.images[label]
         parts = sorted({machine.firmware, machine.kernel} - image.parts())
