@@ -245,7 +245,7 @@ class Monitoring(unittest.TestCase):
         numbers = [int(event["id"].split("-")[1]) for event in self.receiver.events]
         self.assertEqual(numbers, list(range(1, len(numbers) + 1)))
         for name in names:
-            self.stack.custos("inventory", "remove-member", name, "host")
+            self.stack.custos("inventory", "remove-member", name, "host", "--yes")
 
     # ---- certificates ---------------------------------------------------------------------------
 

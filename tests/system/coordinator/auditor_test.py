@@ -75,7 +75,7 @@ class Auditor(unittest.TestCase):
         def places():
             return {(r["log"], r["sequence"]): r for r in self.records(changes="true", limit=500)}
         before = places()
-        self.stack.custos(*command)
+        self.stack.custos(*command, "--yes")
 
         def added():
             new = [r for place, r in places().items() if place not in before]
@@ -116,7 +116,7 @@ class Auditor(unittest.TestCase):
                 before = s.custos("export", "-o", s.folder / "a.yaml"), (s.folder / "a.yaml").read_text()
                 record = self.change(*shlex.split(command))
                 self.assertIn(f"admin {sentence}", record["sentence"])
-                s.custos(*shlex.split(record["undo"])[1:])
+                s.custos(*shlex.split(record["undo"])[1:], "--yes")
                 after = s.custos("export", "-o", s.folder / "a.yaml"), (s.folder / "a.yaml").read_text()
                 self.assertEqual(after, before)
                 wait_for("the reversal is on record", lambda r=record: self.records(
@@ -127,7 +127,7 @@ class Auditor(unittest.TestCase):
         s = self.stack
         s.boot("web-2", "6.1.0-3")
         s.agent("web-2", "attest", check=False)
-        s.custos("host", "approve", "web-2")
+        s.custos("host", "approve", "web-2", "--yes")
         approved = r"admin approved web-2: .*6\.1\.0-3.*\n +undo: custos host approve web-2 --withdraw"
         wait_for("the approval is on record", lambda: self.records(action="custos:Hosts.approve"))
         shown = self.on_terminal("audit", "changes")
