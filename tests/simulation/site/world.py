@@ -180,7 +180,10 @@ class World:
         answer = self._record(f"custos {words}{actor}", self.run(command, self.actor))
         if answer.code in (WRONG_OPTIONS, BAD_INPUT) and "--yes" in answer.err:
             self.check_refusal(self.read_records())
-            answer = self._record(f"custos {words} --yes{actor}", self.run([*command, "--yes"], self.actor))
+            options, separator, operands = words.partition(" -- ")
+            words = f"{options} --yes{separator}{operands}"
+            answer = self._record(f"custos {words}{actor}",
+                                  self.run([command[0], *shlex.split(words)], self.actor))
         return self.require(answer, must)
 
     def was_confirmed(self):
