@@ -135,8 +135,8 @@ class Auditor(unittest.TestCase):
         self.assertEqual(shown.count("approved web-2"), 1, shown)
         self.assertNotIn("to attest", shown)
         self.assertIn("Hosts.approve demo/web-2", s.custos("audit", "changes"))
-        self.assertNotIn("Members.attest", s.custos("audit", "changes"))
-        self.assertIn("Members.attest", s.custos("audit", "changes", "--all"))
+        self.assertNotIn("backup_stored", s.custos("audit", "changes"))
+        self.assertIn("backup_stored", s.custos("audit", "changes", "--all"))
         objects = {(t["operation"], t["custos_object"]) for t in self.get("/cis/tasks").values()}
         self.assertLessEqual({("approve", "web-2"), ("quarantine", "web-2"), ("create", "disk")}, objects)
 
