@@ -299,6 +299,8 @@ error readable_error(error e) {
     e.message = without_pointer(e.message);
   if (e.field == "/secret")
     e.field = "token";
+  if (e.field == "--reason")
+    e.field = "reason";
   // These errors are sentences, which need no name of an argument before them.
   if (e.code == errc::not_found || e.code == errc::already_exists || e.code == errc::forbidden ||
       e.code == errc::unauthenticated) {
