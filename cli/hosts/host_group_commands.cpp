@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "cli/commands.hpp"
+#include "cli/creation.hpp"
 #include "cli/impact/announcement.hpp"
 #include "messages/protocol/document.hpp"
 
@@ -73,13 +74,9 @@ bool is_same_group(const bj::object& stored, const host_group_change& wanted) {
 result<bj::value> create_host_group(session& s, const group_arguments& a) {
   auto body = group_change_of(a);
   body.name = a.name;
-  CUSTOS_TRY(const auto path, groups_path(s));
-  if (const auto stored = s.ask("GET", path + "/" + segment(a.name));
-      stored && is_same_group(json::object_in(*stored), body)) {
-    s.say("Nothing was changed: " + a.name + " already exists with the same content.");
-    return bj::value();
-  }
-  return s.ask("POST", path, protocol::encode(body));
+  return create_unless_same(
+      s, groups_path(s), a.name, protocol::encode(body),
+      [&body](const bj::object& stored) { return is_same_group(stored, body); });
 }
 
 result<bj::value> delete_host_group(session& s, const group_arguments& a) {

@@ -82,27 +82,26 @@ std::string removal_sentences(const std::string& host, const bj::object& answer)
   return out;
 }
 
-/// Returns whether the nodes know the host as removed, and the inventory does not have it.
-bool has_left(session& s, const std::string& host) {
-  const auto entry = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
-  bool is_removed = entry && json::is_true(json::object_in(*entry), "removed");
-  if (!entry) // A host that was never bound leaves only a quarantine.
-    if (const auto all = s.ask("GET", below(own_authority(s), "/configuration/quarantines"));
-        all && all->is_array())
-      is_removed = std::ranges::any_of(all->get_array(), [&host](const bj::value& one) {
-        return text_in(one, "name") == host &&
-               json::is_true(json::object_of(json::object_in(one), "object"), "removed");
-      });
-  if (!is_removed)
-    return false;
+/// Returns whether the inventory does not have the host, and the nodes know it as removed.
+bool was_removed(session& s, const std::string& host) {
   const auto cluster = cluster_path(s, cluster_kind::trusted);
   const auto members = cluster ? read_members(s, *cluster) : cluster.failure();
-  return members && !std::ranges::contains(*members, host, &protocol::inventory_member::id);
+  if (!members || std::ranges::contains(*members, host, &protocol::inventory_member::id))
+    return false;
+  if (const auto entry = s.ask("GET", below(judged_hosts(s), "/" + segment(host))))
+    return json::is_true(json::object_in(*entry), "removed");
+  // A host that was never bound leaves only a quarantine.
+  const auto all = s.ask("GET", below(own_authority(s), "/configuration/quarantines"));
+  return all && all->is_array() &&
+         std::ranges::any_of(all->get_array(), [&host](const bj::value& one) {
+           return text_in(one, "name") == host &&
+                  json::is_true(json::object_of(json::object_in(one), "object"), "removed");
+         });
 }
 
 result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
   CUSTOS_TRY(const auto path, below(trusted_hosts(s), "/" + segment(a.host)));
-  if (has_left(s, a.host)) {
+  if (was_removed(s, a.host)) {
     s.say(a.host + " has been removed already.");
     return bj::value();
   }

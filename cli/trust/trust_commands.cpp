@@ -2,7 +2,9 @@
 
 #include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "cli/commands.hpp"
+#include "cli/creation.hpp"
 #include "cli/deletion.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/trust/trust_files.hpp"
@@ -33,14 +35,12 @@ result<std::string> path_of_trusted(session& s, const tpm_trust_arguments& a) {
 result<bj::value> add_endorsement_key(session& s, const tpm_trust_arguments& a) {
   CUSTOS_TRY(const auto pem, read_endorsement_key(a.file));
   const bool is_certificate = pem.find("BEGIN CERTIFICATE") != std::string::npos;
-  CUSTOS_TRY(const auto path, below(tpm2_path(s), "endorsement-keys"));
   const auto* const form = is_certificate ? "certificate" : "public_key";
-  if (const auto stored = s.ask("GET", path + "/" + segment(a.name));
-      stored && text_in(*stored, is_certificate ? "custos_certificate" : form) == pem) {
-    s.say("Nothing was changed: " + a.name + " already exists with the same content.");
-    return bj::value();
-  }
-  return s.ask("POST", path, bj::object{{"name", a.name}, {form, pem}});
+  const auto is_same = [&](const bj::object& stored) {
+    return json::text_of(stored, is_certificate ? "custos_certificate" : form) == pem;
+  };
+  return create_unless_same(s, below(tpm2_path(s), "endorsement-keys"), a.name,
+                            bj::object{{"name", a.name}, {form, pem}}, is_same);
 }
 
 /// A list may be longer than other answers.
