@@ -203,7 +203,8 @@ async<> note_repeated_quarantine(const rooms& in, const call& c, const quarantin
     co_return result<void>();
   CUSTOS_CO_TRY(const auto stored, co_await c.nodes.read_if_there("quarantines", c.at("host")));
   if (const auto first = cluster::decode_object<host_quarantine>(stored);
-      first.by == c.principal && first.reason == wanted.reason.value_or(""))
+      c.run->change().number == 0 && first.by == c.principal &&
+      first.reason == wanted.reason.value_or(""))
     co_return result<void>(); // The same command was repeated.
   const auto reason = wanted.reason ? " (" + text::printable(*wanted.reason) + ")" : "";
   co_return journal->caution_quarantines(c.at("cluster"), c.at("host"),
