@@ -216,7 +216,7 @@ class Apply(unittest.TestCase):
         self.edit(r"username: custos", "device: {serial_number: s1}")
         self.assertIn("KMS_PASSWORD", self.stack.custos("apply", "-f", self.file, check=False).stderr)
         self.assertEqual(stored(), before)
-        self.apply()
+        self.stack.custos("apply", "-f", self.file, environment={"KMS_PASSWORD": "the device's own"})
         self.assertNotEqual(stored()["sealed_password"], before["sealed_password"])
         self.assertEqual(self.apply(), [])
 

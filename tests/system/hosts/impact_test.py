@@ -243,7 +243,8 @@ class RegisteredKeys(Site):
         self.assertIn("1 host (web-2) CANNOT OPEN KEYS of lab", self.script("status", code=1).stdout)
         for entry in s.custos_json("key", "list", "--provider", "lab"):
             self.forget(entry)
-        self.script("status")
+        # The host still has its file, until it stops reporting that.
+        self.assertIn("needs attention: keys-stranded\n", self.script("status", code=1).stderr)
 
     def test_a_group_names_the_hosts_that_lose_its_keys(self):
         self.script("host-group create pair --hosts web-1,web-2")
@@ -327,7 +328,7 @@ class Gaps(Site):
         s.make_fleet()
         status = self.script("status", code=1)
         self.assertRegex(status.stdout, "1 NOT CONFIGURED +custos services use --trust-authority-cluster ")
-        self.assertIn("Hosts", status.stderr)
+        self.assertIn("hosts-unconfigured", status.stderr)
 
         s.custos("services", "register", "--service-ca", s.admin / "ca.crt", "--trust-authority-cluster",
                  "demo", "--address", f"127.0.0.1:{s.nodes['n1']['seen']}")
