@@ -308,6 +308,11 @@ void judge_owner_rule(effect_list& out, const std::string& provider, const owner
   out.add_if(!before.machine_group.empty() && after.machine_group.empty(),
              "stops " + provider + " from keeping the keys of virtual machines to the group " +
                  before.machine_group);
+  // The hosts of that group also open the keys of machines that belong to another host.
+  out.add_if(!after.machine_group.empty() && after.machine_group != before.machine_group &&
+                 !(is_shared(before) && before.machine_group.empty()),
+             "lets every host of the group " + after.machine_group +
+                 " open the keys of the virtual machines of " + provider);
   out.add_if(before.refuse_unowned && !after.refuse_unowned,
              "lets " + provider + " open keys that have no owner");
 }

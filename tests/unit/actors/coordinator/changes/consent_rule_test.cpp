@@ -118,6 +118,14 @@ TEST(consent_rule, names_each_lifted_restriction_but_not_its_opposite_or_its_rep
   }
 }
 
+TEST(consent_rule, names_a_machine_group_that_gets_the_keys_of_other_hosts) {
+  const auto effects =
+      effects_needing_consent({change(key_provider, owners(R"("new_keys":"host")"),
+                                      owners(R"("new_keys":"host","machine_group":"a")"))});
+  ASSERT_EQ(effects.size(), 1U);
+  EXPECT_TRUE(effects.front().contains("every host of the group a")) << effects.front();
+}
+
 protocol::change_impact unknown_impact() {
   protocol::change_impact out;
   out.unknown.emplace_back("n2: it does not answer");
