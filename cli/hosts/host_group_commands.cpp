@@ -3,6 +3,7 @@
 #include "adapters/json/member.hpp"
 #include "cli/commands.hpp"
 #include "cli/creation.hpp"
+#include "cli/deletion.hpp"
 #include "cli/impact/announcement.hpp"
 #include "messages/protocol/document.hpp"
 
@@ -80,7 +81,7 @@ result<bj::value> create_host_group(session& s, const group_arguments& a) {
 }
 
 result<bj::value> delete_host_group(session& s, const group_arguments& a) {
-  return s.ask("DELETE", below(groups_path(s), "/" + segment(a.name)));
+  return delete_if_there(s, below(groups_path(s), "/" + segment(a.name)), "host group " + a.name);
 }
 
 result<bj::value> set_host_group(session& s, const group_arguments& a) {

@@ -5,6 +5,7 @@
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/changes/journal.hpp"
+#include "actors/coordinator/changes/repetition.hpp"
 #include "actors/coordinator/hosts/approval_routes.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/hosts/judged_hosts.hpp"
@@ -136,16 +137,6 @@ async<reply> newest_of(call& c, std::string what) {
   co_return protocol::without_boot_order(std::move(host));
 }
 
-/// Returns whether a recent change has forgotten the host, after which nothing else knows of it.
-bool was_forgotten(const rooms& in, const call& c) {
-  const auto journal = change_journal::of(in);
-  const auto all = journal ? journal->list(in.now()) : std::vector<numbered_change>();
-  return all && std::ranges::any_of(*all, [&c](const numbered_change& one) {
-           return one.operation == "custos:Hosts.forget" &&
-                  one.object == c.at("cluster") + "/" + c.at("host");
-         });
-}
-
 async<reply> forget_tpm(const rooms& in, call& c) {
   const auto host = c.at("host");
   CUSTOS_CO_TRY(const auto known, co_await read_host_objects(c.nodes, host));
@@ -167,7 +158,8 @@ async<reply> forget_tpm(const rooms& in, call& c) {
   if (const auto kept = has_left ? bj::object() : known.binding; has_left || !kept.empty())
     CUSTOS_CO_CHECK(co_await keep_forgotten_binding(c.nodes, host, kept));
   CUSTOS_CO_TRY(auto answers, co_await forget_host(c.nodes, host));
-  const bool is_known = has_left || is_member || !known.forgotten.empty() || was_forgotten(in, c);
+  const bool is_known =
+      has_left || is_member || !known.forgotten.empty() || repeats_recent_change(c);
   for (auto& one : answers)
     one.ok = one.ok || (is_known && one.status == http_status_of(errc::not_found));
   std::vector<std::string> warnings;

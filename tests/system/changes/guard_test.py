@@ -110,11 +110,12 @@ class Guard(JoinedSiteTest):
         def state():
             return self.last_change(), self.stack.node_json("n1", "/config/v1/status")["revision"]
         self.join("web-2")
-        for line in ("host-group create hr --hosts web-1,web-2", "host-group set hr --remove web-2",
+        for line in ("services follow demo", "services strip", "services follow demo",
+                     "host-group create hr --hosts web-1,web-2", "host-group set hr --remove web-2",
                      "trust deny old --model none-has-it", "trust allow old", "software ban xz",
                      "software unban xz", "undo {}", "host rename web-2 web-3", "host remove web-3",
                      "host forget web-3", "host replace-tpm web-1", "host forget web-1",
-                     "trust remove tpm-maker"):
+                     "trust remove tpm-maker", "host-group create db", "host-group delete db"):
             words = line.format(self.last_change()).split()
             self.script(*words, "--yes")
             before = state()
