@@ -46,7 +46,8 @@ class Findings(BoundSiteTest):
         self.assertTrue(self.wait_check(0).stdout.startswith("CUSTOS OK - "))
 
         def last_backup():
-            return self.site.custos("status")["trust_authority"][0]["last_backup"]
+            status = json.loads(self.run_on(LAPTOP, "custos --json status", check=False).stdout)
+            return status["trust_authority"][0]["last_backup"]
         self.run_on("n2", "printf '#!/bin/sh\\nexit 1\\n' > /etc/custos/backup-hook; "
                           "chmod +x /etc/custos/backup-hook")
         self.assert_fails("n2", "custos backup daily", "Fix the hook")
