@@ -204,7 +204,8 @@ class Secrets(unittest.TestCase):
         s.custos("provider", "password", "uploaded", "--file", file)
         stored = s.node_json("n1", "/config/v1/key-providers/uploaded", linearizable=True)
         s.custos("provider", "password", "uploaded", "--file", file)
-        self.assertEqual(s.node_json("n1", "/config/v1/key-providers/uploaded", linearizable=True), stored)
+        again = s.node_json("n1", "/config/v1/key-providers/uploaded", linearizable=True)
+        assert again == stored, "the same password has changed the provider"
         s.custos("provider", "client-certificate", "uploaded", "--certificate",
                  s.kmip / "uploaded.crt", "--private-key", key_file)
         s.custos("provider", "trust-server", "uploaded", "--certificate", s.kmip / "ca.crt")

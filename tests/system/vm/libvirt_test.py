@@ -162,7 +162,7 @@ class Machines(unittest.TestCase):
         self.define_as_earlier_releases_did()
         self.a.run(export[1])
         wait_for("the first host has removed the secrets", lambda: not self.secrets_of(self.a))
-        as_administrator(self.stack, group[1].replace("'host-*'", "a,b").rstrip() + " --yes")
+        as_administrator(self.stack, group[1].replace("'host-*'", "a,b"))
         self.b.run(start_elsewhere[1])
         self.boots(self.b)
         self.migrates(live[1])
