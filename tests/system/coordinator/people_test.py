@@ -168,7 +168,8 @@ class People(unittest.TestCase):
         lost = self.set_password("erik", "--second-factor")["secret"]
         s.stop("coordinator")
         secret = subprocess.check_output(
-            [BINARIES / "custos-coordinator", "user", "set-password", "erik", "--password-file", file,
+            [BINARIES / "custos-coordinator", "user", "set-password", "erik", "--yes",
+             "--password-file", file,
              "--data-dir", self.folder / "coordinator/data"], text=True).split("app: ")[1].split()[0]
         s.start_coordinator()
         self.with_password("erik", suffix=code_of(lost), code=DENIED)
