@@ -15,7 +15,7 @@ import tempfile
 import time
 
 from machines import DOMAIN, TREE, command, enter, inside, why_not
-from new_machines import INSTALLED, NewMachines
+from new_machines import BOOT, INSTALLED, POWER_OFF, TPM_FOLDER, NewMachines
 from stack import Failed, wait_for
 
 SKIPPED = 77
@@ -105,8 +105,13 @@ class Reader:
         self.machines["admin"].run("custos host verdict shop-1\ncustos host rename shop-1 web-2")
         self.machines["web-2"].run("hostname web-2\nsystemctl restart custos-host")
 
-    def clear_tpm(self):
-        self.machines["web-2"].run("tpm2_clear\nsystemctl restart custos-host")
+    def replace_tpm(self):
+        """Clearing it would not do, because an admitted host is bound only to its endorsement key."""
+        self.machines["web-2"].run(f"""systemctl stop custos-host{POWER_OFF}
+rm -r state; mkdir state
+swtpm_setup --tpm2 --tpmstate state --config setup.conf --create-ek-cert --pcr-banks sha256
+{BOOT.format(kernel=1)}
+systemctl start custos-host""", TPM_FOLDER)
         wait_for("web-2 is refused", lambda: self.state("web-2") == "failed")
 
     def state(self, name):
@@ -149,7 +154,7 @@ class Reader:
         return sums[0]
 
     def hosts(self):
-        self.follow("hosts/hosts", {"custos host replace-tpm": self.clear_tpm},
+        self.follow("hosts/hosts", {"custos host replace-tpm": self.replace_tpm},
                     without="Trust TPM manufacturers")
         self.rename_back()
         self.follow("authority/coordinator", heading="Find and correct drift")
