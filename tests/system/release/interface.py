@@ -38,10 +38,10 @@ def help_of(binaries: pathlib.Path, command: str) -> str:
     return said if re.search(rf"^Usage: {command}( [\[A-Za-z]|$)", said, re.MULTILINE) else ""
 
 
-def flags(binaries: pathlib.Path) -> dict[str, list[str]]:
+def flags(binaries: pathlib.Path, programs: Iterable[str] = PROGRAMS) -> dict[str, list[str]]:
     """Every command with the flags that its help shows."""
     found: dict[str, list[str]] = {}
-    left = list(PROGRAMS)
+    left = list(programs)
     while left:
         command = left.pop()
         said = help_of(binaries, command)
