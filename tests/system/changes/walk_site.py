@@ -31,7 +31,7 @@ SERVICE_LISTS = ("attestation/services", "kms/services", "trusted-clusters/fleet
 # These members change by themselves, or whenever something is used.
 IN_FLUX = {"used", "last_used", "lag", "applied_index", "committed_index", "last_heard_ms", "opened", "seen",
            "opened_ms", "seen_ms", "used_ms", "named_ms", "filed_ms", "copy_rank", "last_opened", "last_seen",
-           "last_opened_by", "opened_here"}
+           "last_opened_by", "opened_here", "votes"}
 FILES = ("root/out", "root/.config/custos", "root/custos-backups", "etc/custos", "etc/crypttab",
          "var/lib/custos-transit")
 CACHES = {"servers.json", "eras"}
@@ -71,7 +71,7 @@ class WalkedSite(Site):
         inputs = self._make_inputs()
         for machine in self.machines.values():
             shutil.copytree(inputs, machine.home / "in")
-            machine.run("mkdir -p /dev/shm /var/lib/dpkg; touch /var/lib/dpkg/status")
+            machine.run("mkdir -p /dev/shm /var/lib/{apt,dpkg}; touch /var/lib/dpkg/status")
             machine.run(f"mkdir out; umask 077; printf '{PASSPHRASE}' > phrase; echo 'another one of these' "
                         "> other-phrase")
         return self

@@ -136,7 +136,7 @@ FIRST_STEPS = (
     Step("custos-host join --token-file token", on=WEB_1, code=1),  # Its boot is not approved yet.
     Step("custos host approve web-1 --as-image web", YES),
     run("custos-host attest", WEB_1),
-    Step("custos-host get-key data --format hex", on=WEB_1),
+    Step("custos-host get-key data --format hex --force", on=WEB_1),
     *joined(WEB_2),
     Step("custos host approve web-2", "--yes --trust-tpm", until=attested(WEB_2)),
     *joined(WEB_3),
@@ -154,6 +154,8 @@ ON_A_HOST = (
     act("custos-host refresh-volumes", on=WEB_1),
     *lose_token("/dev/vdb", "disk"),
     Step("custos-host restore-volume /dev/vdb --ciphertext disk.ckek", on=WEB_1),
+    Step("custos-host unbind /dev/vdb --password-file phrase", on=WEB_1),
+    run("custos-host bind /dev/vdb --password-file phrase", WEB_1),
     Step("custos-host unbind /dev/vdb", YES, on=WEB_1),
     Step("custos-host bind-root /dev/vda2 --password-file phrase", on=WEB_1),
     act("custos-host refresh-root", on=WEB_1),
@@ -180,7 +182,8 @@ BOOTS = (
     Step("custos host approve web-3 --withdraw", YES),
     boot(WEB_3, "6.1.0-1", firmware=2),
     Step("custos image firmware web --from web-3", YES),
-    run("custos host approve web-3 --yes && custos host attest web-3"),
+    remember("host approve web-3 --dry-run", '[0]["boot"]', "boot"),
+    run("custos host approve web-3 --yes --boot $(cat boot) && custos host attest web-3"),
     run("custos image export --host web-2 --name spare --image-version 1 --out spare.tgz"),
     Step("custos image import spare.tgz"),
     Step("custos image retire spare --after-days 30"),
@@ -390,7 +393,7 @@ SERVERS = (
     Step("custos login --local", on=N1),
     run(f"custos backup create {NODE} --out cluster.backup --recipient in/web.pub", N1),
     Step("custos backup restore cluster.backup --recipient-key in/web.key --data-dir out/restored "
-         "--admin-dir out/restored-admin --node-key file", "--take-over", on=N1),
+         "--admin-dir out/restored-admin --node-name n9 --addresses n9.example.org --node-key file", "--take-over", on=N1),
     Step(f"custos restore custos {SECRET} --node-key file --trial", on=SPARE),
     new("custos cluster rekey", YES),
 )

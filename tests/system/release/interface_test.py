@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""What was written against an earlier release goes on working: every command and flag is taken, every
-route is served, and JSON answers have the members they had, of the same types. What there was is in
-tests/data/released/: interface-COMMIT.json and answers-COMMIT.json. Run by ctest; --binaries says where
-the programs are, --released another folder with releases."""
+"""Programs for an earlier release keep working, unless the changelog says otherwise: every command and flag
+is taken, every route is served, and JSON answers have the members they had, of the same types. The records
+are in tests/data/released/: interface-COMMIT.json and answers-COMMIT.json. Run by ctest; --binaries says
+where the programs are, --released another folder with releases."""
 
 from __future__ import annotations
 
@@ -16,10 +16,13 @@ from typing import Any
 
 import interface
 from released import RELEASED, ReleasedStack, enter_own_network, releases
-from stack import test_arguments
+from stack import HERE, test_arguments
 
 BINARIES = pathlib.Path()
 FOLDER = RELEASED
+# These have changed because users gain by it. The changelog must have an upgrade step that names each.
+REMOVED_FLAGS = {"custos trust settings --strict-changes"}
+CHANGED_ANSWERS = {"audit verify"}
 
 
 def records(kind: str) -> list[tuple[str, dict[str, Any]]]:
@@ -55,7 +58,12 @@ class Interface(unittest.TestCase):
                          if command not in gone for flag in flags
                          if flag not in shown.get(command, []) and
                          not interface.takes(BINARIES, command, flag)]
-                self.assertEqual(gone, [])
+                self.assertEqual(set(gone) - REMOVED_FLAGS, set())
+
+    def test_the_changelog_names_what_has_changed(self) -> None:
+        changelog = " ".join((HERE.parents[1] / "CHANGELOG.md").read_text().split())
+        steps = "".join(re.findall(r"### When you upgrade(.*?)(?= ##|$)", changelog))
+        self.assertEqual([one for one in REMOVED_FLAGS | CHANGED_ANSWERS if f"{one}`" not in steps], [])
 
     def test_routes_are_served(self) -> None:
         now = interface.routes(self.opened(releases(FOLDER)[-1]))
@@ -73,7 +81,7 @@ class Interface(unittest.TestCase):
                 now = interface.answers(stack, then["answers"])
                 self.assertEqual(
                     [f"{command}: {path} was {types}, is {now[command].get(path, 'gone')}"
-                     for command, members in then["answers"].items()
+                     for command, members in then["answers"].items() if command not in CHANGED_ANSWERS
                      for path, types in members.items()
                      if path not in now[command] or
                      not set(now[command][path].split("|")) <= set(types.split("|"))], [])
@@ -84,7 +92,7 @@ class Interface(unittest.TestCase):
         wrong = stack.folder / "wrong.yaml"
         wrong.write_text("denials: 7\n")
         cases = {
-            "host verdicts": (0, {}), "host verdict nobody": (1, {}), "host-group delete nothing": (1, {}),
+            "host verdicts": (0, {}), "host verdict nobody": (1, {}), "host-group get nothing": (1, {}),
             "host verdicts --no-such-flag": (64, {}), "host": (64, {}),
             "--output xml host verdicts": (64, {}),
             f"apply --file {wrong} --dry-run": (65, {}),
