@@ -75,7 +75,8 @@ class People(unittest.TestCase):
         self.assertRegex(s.custos("admin", "list"), r"olga +operator +coordinator, nodes")
         self.invite("ann", "auditor")
         s.wait_state("web-2", "failed")
-        self.assertIn("Ask an administrator", self.custos("ann", "host", "approve", "web-2", code=DENIED))
+        self.assertIn("Ask an administrator",
+                      self.custos("ann", "host", "approve", "web-2", "--yes", code=DENIED))
         self.custos("olga", "host", "approve", "web-2", "--like", "--yes")
         s.wait_state("web-2", "attested")
         self.custos("olga", "host", "quarantine", "web-2", "on")
