@@ -83,7 +83,8 @@ class People(unittest.TestCase):
         self.assertEqual(s.agent("web-2", "attest", check=False).returncode, 1)
         change = s.custos_json("undo")[0]["number"]
         for line in ("host quarantine web-2 off", f"undo {change}", "host forget web-2", "host remove web-2",
-                     "host join-token", "admin token eve", f"cluster token --node {s.nodes['n1']['url']}"):
+                     "host join-token", "admin token eve --role auditor",
+                     f"cluster token --node {s.nodes['n1']['url']}"):
             with self.subTest(line):
                 self.custos("olga", *line.split(), code=DENIED)
 
