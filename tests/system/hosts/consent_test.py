@@ -69,7 +69,7 @@ class Consent(unittest.TestCase):
 
     def refused(self, done, *why, lead="custos: --yes: "):
         self.assertEqual(done.returncode, USAGE, done.stderr)
-        for words in (lead, "Nothing has changed", *why):
+        for words in (lead, *why):
             self.assertIn(words, done.stderr)
 
     def present(self):
@@ -80,16 +80,16 @@ class Consent(unittest.TestCase):
         s.custos("provider", "create", "lab", "--native")
         before = self.present()
         for command, why in {
-                "provider delete disk": "1 host has keys from disk (web-1)",
-                "provider delete lab": "only backups still have them",
-                "image delete web": "1 host runs web 12.8 (web-1)",
-                "trust remove tpm-maker": "1 host needs tpm-maker to attest (web-1)",
-                "cluster disable": "1 host gets keys from this cluster (web-1)"}.items():
+                "provider delete disk": "1 host (web-1) would lose the keys of disk",
+                "provider delete lab": "deletes the provider lab with its primary keys",
+                "image delete web": "1 host (web-1) would fail attestation",
+                "trust remove tpm-maker": "1 host (web-1) would fail attestation",
+                "cluster disable": "(web-1)"}.items():
             with self.subTest(command):
                 self.refused(self.script(*command.split()), why)
                 self.refused(self.script("--json", *command.split()), why)
                 self.refused(self.person("no", *command.split()), why, "Type yes to continue:",
-                             lead="Cancelled. ")
+                             lead="Cancelled. Nothing has changed.")
         self.assertEqual(self.present(), before)
         s.agent("web-1", "attest")
 

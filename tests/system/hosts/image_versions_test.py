@@ -87,7 +87,7 @@ class ImageVersions(unittest.TestCase):
             self.assertEqual(s.custos_json("image", "show", *words)["version"], version, words)
         self.assertIn("image delete web-12.8", self.refused("delete", "web"))
         self.assertIn("12.9, 12.8", s.custos("image", "delete", "web", "12.7", check=False).stderr)
-        self.assertIn("1 host runs web 12.8 (web-1)", self.refused("delete", "web", "12.8"))
+        self.assertIn("1 host (web-1) would fail attestation", self.refused("delete", "web", "12.8"))
         self.assertEqual(self.simulated("--remove", "web-12.8"), 1)
 
         self.reboot("web-1", "attested")
