@@ -4,7 +4,9 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "cli/commands.hpp"
+#include "cli/confirm.hpp"
 #include "cli/deletion.hpp"
+#include "cli/earlier/missing_routes.hpp"
 #include "cli/earlier/unowned_providers.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/providers/provider_paths.hpp"
@@ -249,6 +251,10 @@ void add_primary_key(command_set& commands, CLI::App* group) {
 }
 
 result<bj::value> delete_provider(session& s, const std::string& name) {
+  CUSTOS_TRY(const auto can_judge, has_dry_runs(s));
+  if (!can_judge)
+    CUSTOS_CHECK(require_consent(
+        s, "The coordinator runs an earlier release and cannot list the affected hosts."));
   return delete_if_there(s, below(contract_providers(s), "/" + segment(name)), "provider " + name);
 }
 
