@@ -27,20 +27,15 @@ void add_conventions(const std::string& program, manual_notes& to) {
     to.environment.emplace_back(
         "CREDENTIALS_DIRECTORY",
         "Set by systemd: the folder that has the files of `credential:NAME`.");
+  if (program == "custos" || program == "custos-host" || program == "custos-transit")
+    to.environment.emplace_back("CUSTOS_YES", "If it is 1, it has the effect of `--yes`.");
   if (program == "custos") {
-    to.environment.emplace_back("CUSTOS_YES",
-                                "If it is 1, `provider delete`, `image delete`, `trust remove` and "
-                                "`cluster disable` do not ask for confirmation. Nor do commands "
-                                "that ask only on a terminal before hosts lose their keys. It also "
-                                "lets [] lift an access rule in `apply`.");
     to.files = {{"/sys/kernel/security/tpm0/binary_bios_measurements",
                  "Boot log that `custos image export` reads by default."},
                 {"/run/log/systemd/tpm2-measure.log",
                  "Log of systemd's measurements, read by the same command."}};
     return;
   }
-  if (program == "custos-host")
-    to.environment.emplace_back("CUSTOS_YES", "If it is 1, it has the effect of `--yes`.");
   to.environment.emplace_back("NOTIFY_SOCKET", "Set by systemd: the socket on which the program "
                                                "reports that it is ready, and that it stops.");
   const auto file = "/etc/custos/" + program.substr(program.find('-') + 1) + ".toml";

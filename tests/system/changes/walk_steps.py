@@ -14,6 +14,7 @@ from walk_site import OUTSIDE, WEB
 class Kind(enum.Enum):
     SETS = enum.auto()  # It stores something, and a repetition changes nothing.
     MAKES_NEW = enum.auto()  # It exists to make something new each time.
+    MAKES_ONCE = enum.auto()  # It makes a node in an empty folder. A repetition fails, and changes nothing.
     ACTS = enum.auto()  # It stores nothing that the test can see, and neither does a repetition.
 
 
@@ -366,7 +367,7 @@ SERVERS = (
     Step("custos cluster transfer n2", shows=f"{NODES} | grep '\"leader\":'"),
     run("custos cluster transfer n1"),
     act("custos cluster set-address n3.example.org", on=N3),
-    act("custos coordinator withdraw-old-keys"),
+    act("custos coordinator withdraw-old-keys", YES),
     Step(f"custos cluster use-log etcd {NODE}"),
     Step("custos coordinator use-log etcd"),
     run(f"custos coordinator use-log embedded && custos cluster use-log embedded {NODE}"),
@@ -383,7 +384,7 @@ SERVERS = (
     run("custos server set-aside --yes", N3),
     give("custos cluster token", "token", to=N3),
     Step("custos cluster join --token-file token --node-name n4 --addresses n3.example.org --node-key file "
-         "--data-dir out/n4", on=N3),
+         "--data-dir out/n4", on=N3, kind=Kind.MAKES_ONCE),
     Step("custos cluster remove n4", YES),
     Step("custos server remove n2", YES),
     run("custos backup daily && tar --create --file backups.tar --directory /var/backups custos", N1),
@@ -393,14 +394,15 @@ SERVERS = (
     Step("custos login --local", on=N1),
     run(f"custos backup create {NODE} --out cluster.backup --recipient in/web.pub", N1),
     Step("custos backup restore cluster.backup --recipient-key in/web.key --data-dir out/restored "
-         "--admin-dir out/restored-admin --node-name n9 --addresses n9.example.org --node-key file", "--take-over", on=N1),
+         "--admin-dir out/restored-admin --node-name n9 --addresses n9.example.org --node-key file",
+         "--take-over", on=N1, kind=Kind.MAKES_ONCE),
     Step(f"custos restore custos {SECRET} --node-key file --trial", on=SPARE),
     new("custos cluster rekey", YES),
 )
 
 BY_HAND = (
     Step("custos cluster init --name lab --addresses n3.example.org --data-dir out/lab --admin-dir out/admin "
-         "--node-key file", on=N3),
+         "--node-key file", on=N3, kind=Kind.MAKES_ONCE),
     new("custos cluster recover --data-dir out/lab --name ann --out-dir out/ann", on=N3),
     new("custos cluster rotate-node-key --data-dir out/lab --node-key file", on=N3),
     Step("custos-coordinator user add eve --roles Auditor --password-file phrase", on=N3, kind=Kind.ACTS),

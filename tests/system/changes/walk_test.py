@@ -18,7 +18,7 @@ from walk_steps import ELSEWHERE, STEPS, STORE_NOTHING, Kind, Step
 from years.guide_machines import type_at_terminal
 
 BINARIES = pathlib.Path()
-USAGE, SKIPPED = 64, 77
+USAGE, CANNOT_CREATE, SKIPPED = 64, 73, 77
 QUESTION = "Type yes to continue"
 PROGRAMS = ("custos", "custos-coordinator", "custos-host", "custos-transit")
 
@@ -77,7 +77,11 @@ class Walk(unittest.TestCase):
         after = self.state(step)
         if step.kind is not Kind.ACTS:
             self.assertTrue(before != after, f"The test sees no change: {text}")
-        if step.kind is not Kind.MAKES_NEW:
+        if step.kind is Kind.MAKES_ONCE:
+            code, text, _ = run(step, True)
+            self.assertEqual(code, CANNOT_CREATE, f"The second time: {text}")
+            self.assert_same(step, after, "The second time")
+        elif step.kind is not Kind.MAKES_NEW:
             code, text, wants_consent = run(step, False)
             self.assertEqual((code, wants_consent), (step.code, False), f"The second time: {text}")
             self.assert_same(step, after, "The second time")
