@@ -27,9 +27,7 @@ std::vector<int> possible_custos_slots(const luks::volume& volume) {
 result<int> find_restored_key_slot(const host::agent_address& agent, bound_volume& v, int given) {
   auto slots = given < 0 ? possible_custos_slots(v.volume) : std::vector<int>{given};
   std::optional<crypto::secret_bytes> key;
-  if (v.token.kind == host::volume_kind::root) {
-    CUSTOS_CHECK(test_root_key(agent, v.token));
-  } else {
+  if (v.token.kind != host::volume_kind::root) {
     CUSTOS_TRY(key, ask_key(agent, v.token));
   }
   std::erase_if(slots, [&](int slot) {
@@ -46,9 +44,12 @@ result<int> find_restored_key_slot(const host::agent_address& agent, bound_volum
                        "the key cannot be tested outside the initramfs, and several slots may "
                        "hold it. Name the one that `bind-root` printed; see `cryptsetup luksDump`");
   v.token.is_untested = !key;
-  if (!key)
-    say("only the initramfs gets this key, so it was not tested. Have a "
-        "passphrase ready at the next boot, or run `custos-host bind-root`, which tests a new key");
+  if (!key) {
+    // This comes last, because the register then gives up the volume's other keys.
+    CUSTOS_CHECK(test_root_key(agent, v.token));
+    say("only the initramfs gets this key, so it was not tested. Have a passphrase ready at the "
+        "next boot");
+  }
   return slots.front();
 }
 

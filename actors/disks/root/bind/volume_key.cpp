@@ -83,10 +83,9 @@ result<new_key> make_key(const host::agent_address& agent, const std::string& pr
                                             {"keep", false}}));
   CUSTOS_TRY(out.token.key.ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(out.key, host::key_of(answer));
-  if (kind == host::volume_kind::root) {
-    CUSTOS_CHECK(test_root_key(agent, out.token));
+  // A test would tell the register that this key has replaced the one that is still in the header.
+  if (kind == host::volume_kind::root)
     return out;
-  }
   CUSTOS_TRY(const auto again, ask_key(agent, out.token));
   if (!crypto::equal(again.reveal_secret(), out.key.reveal_secret()))
     return make_error(errc::crypto_failure, "the new key's ciphertext opens to another key");
