@@ -2,6 +2,7 @@
 
 #include "adapters/files/files.hpp"
 #include "cli/readable.hpp"
+#include "cli/setup/local_server.hpp"
 #include "cluster/secrets/node_key_detail.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/node_store.hpp"
@@ -21,6 +22,7 @@ struct rotate_node_key_arguments {
 
 result<boost::json::object> rotate_node_key(session& s, const rotate_node_key_arguments& a) {
   CUSTOS_TRY(const auto next, node_key_request_of(a.next));
+  CUSTOS_CHECK(check_node_may_open_tpm(a.data_dir, next.choice));
   auto present = next.access;
   present.passphrase_file = a.present_passphrase_file;
   CUSTOS_CHECK(cluster::rotate_node_key(a.data_dir, present, next));

@@ -159,6 +159,27 @@ result<void> allow_tpm_for_node(const std::filesystem::path& data_dir,
              : result<void>();
 }
 
+result<void> check_node_may_open_tpm(const std::filesystem::path& data_dir,
+                                     const cluster::node_key_choice& choice) {
+  std::error_code unreadable;
+  if (choice.source != cluster::node_key_source::tpm ||
+      (data_dir / "").lexically_normal() != node_data_folder / "" ||
+      !std::filesystem::exists("/run/systemd/system", unreadable))
+    return {};
+  const auto folder = drop_in_of("custos-node").parent_path();
+  for (const auto& entry : std::filesystem::directory_iterator(folder, unreadable)) {
+    std::ifstream file(entry.path());
+    for (std::string line; std::getline(file, line);)
+      if (line.starts_with("DeviceAllow="))
+        return {};
+  }
+  return field_error(errc::invalid_argument, "--node-key",
+                     "the unit custos-node may not open the TPM, so the node would not start. "
+                     "Nothing has changed. Run `systemctl edit custos-node`, and add "
+                     "PrivateDevices=no, DeviceAllow=/dev/tpmrm0 rw and SupplementaryGroups=tss "
+                     "under [Service]");
+}
+
 std::string unit_extension(const std::string& unit) {
   std::ifstream file(drop_in_of(unit));
   std::string settings;

@@ -59,6 +59,10 @@ result<cluster::node_key_request> prepare_node_key(const server_arguments& a);
 result<void> allow_tpm_for_node(const std::filesystem::path& data_dir,
                                 const cluster::node_key_choice& choice);
 
+/// Fails if the packaged node would need the TPM for this choice, and its unit does not let it.
+result<void> check_node_may_open_tpm(const std::filesystem::path& data_dir,
+                                     const cluster::node_key_choice& choice);
+
 /// Returns the lines that extend_unit() has written for a unit, which may be none.
 std::string unit_extension(const std::string& unit);
 /// Adds lines to the [Service] section of a unit, in a drop-in file that upgrades leave alone.

@@ -47,7 +47,8 @@ constexpr auto all_finding_kinds = std::to_array<finding_kind>({
      "{subjects} has only {detail} % free"},
     {"node-key-in-file", severity::warning, "Node key", own,
      "Server {subjects} keeps its node key in a file, which nobody has asked for, so its disk "
-     "reveals every key. Stop its node, and move the key or confirm the file.",
+     "reveals every key. Stop its node, and move the key or confirm the file. After a move, also "
+     "run `custos-coordinator protect-keys tpm`.",
      "{subjects} has it in a file, so its disk reveals every key"},
     {"node-key-not-in-tpm", severity::notice, "Node key", own,
      "Server {subjects} has a TPM, but was told to keep its node key in a file."},
