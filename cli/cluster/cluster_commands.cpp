@@ -11,6 +11,7 @@
 #include "cli/cluster/log_commands.hpp"
 #include "cli/cluster/node_key_options.hpp"
 #include "cli/cluster/node_names.hpp"
+#include "cli/cluster/past_removals.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/coordinator/key_list_commands.hpp"
@@ -207,8 +208,11 @@ result<bj::value> remove_node(session& s, const member_arguments& a) {
   const auto before = protocol::decode<protocol::cluster_report>(json::object_in(current));
   const auto leaving = std::ranges::find(before.members, a.name, &protocol::reported_node::node);
   if (leaving == before.members.end()) {
-    s.warn("no node is named " + a.name +
-           ", so nothing has changed. `custos cluster status` lists them");
+    CUSTOS_TRY(const auto was_removed, has_removed_node(s, url, a.name));
+    if (!was_removed)
+      return field_error(errc::not_found, "NAME",
+                         "no node is named " + a.name + ". `custos cluster status` lists them");
+    s.warn(a.name + " has been removed already, so nothing has changed");
     return is_for_people(s) ? bj::value() : current;
   }
   CUSTOS_CHECK(require_consent(

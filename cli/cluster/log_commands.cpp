@@ -3,6 +3,7 @@
 #include "adapters/json/member.hpp"
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/cluster/listings.hpp"
+#include "cli/cluster/past_removals.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/earlier/old_coordinator_keys.hpp"
@@ -129,8 +130,12 @@ void add_log_argument(CLI::App* command, std::string& to) {
 result<void> remove_coordinator(session& s, const std::string& name) {
   CUSTOS_TRY(const auto group, read_coordinators(s));
   if (!std::ranges::contains(group.coordinators, name, &protocol::listed_coordinator::name)) {
-    s.warn("no coordinator is named " + name +
-           ", so nothing has changed. `custos coordinator list` lists them");
+    CUSTOS_TRY(const auto was_removed, has_removed_coordinator(s, name));
+    if (!was_removed)
+      return field_error(errc::not_found, "NAME",
+                         "no coordinator is named " + name +
+                             ". `custos coordinator list` lists them");
+    s.warn(name + " has been removed already, so nothing has changed");
     return {};
   }
   CUSTOS_CHECK(s.ask_and_warn("DELETE", std::string(coordinators_route) + "/" + segment(name)));

@@ -5,6 +5,7 @@
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/cluster/listings.hpp"
 #include "cli/cluster/node_names.hpp"
+#include "cli/cluster/past_removals.hpp"
 #include "cli/confirm.hpp"
 #include "cli/coordinator/outliving_access.hpp"
 #include "cli/disaster/disaster_commands.hpp"
@@ -51,8 +52,12 @@ result<bj::value> remove_server(session& s, const std::string& name) {
       std::ranges::count(nodes.members, name, &protocol::reported_node::node) != 0;
   const bj::object outcome{{"removed", name}, {"node", has_node}, {"coordinator", has_coordinator}};
   if (!has_node && !has_coordinator) {
-    s.warn("no server is named " + name +
-           ", so nothing has changed. `custos server list` shows the servers");
+    CUSTOS_TRY(const auto had_node, has_removed_node(s, url, name));
+    CUSTOS_TRY(const auto had_coordinator, has_removed_coordinator(s, name));
+    if (!had_node && !had_coordinator)
+      return field_error(errc::not_found, "NAME",
+                         "no server is named " + name + ". `custos server list` shows the servers");
+    s.warn(name + " has been removed already, so nothing has changed");
     return is_for_people(s) ? bj::value() : bj::value(outcome);
   }
   if (has_coordinator && coordinator->active)

@@ -25,7 +25,8 @@ KINDS = ("tpm-cas endorsement-keys base-images settings key-providers principals
          "software-packages").split()
 AT_COORDINATOR = ("administrators backup-destination changes clusters clusters/prod/members "
                   "clusters/fleet/members clusters/fleet/following coordinators join-tokens key-policy "
-                  "login-policy recovery-key roles sign-in users trust-authority-clusters/prod/kms/keys").split()
+                  "login-policy recovery-key roles sign-in users "
+                  "trust-authority-clusters/prod/kms/keys").split()
 SERVICE_LISTS = ("attestation/services", "kms/services", "trusted-clusters/fleet/attestation/services",
                  "trusted-clusters/fleet/kms/services")
 # These members change by themselves, or whenever something is used.
@@ -94,11 +95,13 @@ class WalkedSite(Site):
         (inputs / ".well-known").mkdir(parents=True)
         (inputs / ".well-known/openid-configuration").write_text(json.dumps(
             {"issuer": WEB, "authorization_endpoint": WEB, "token_endpoint": WEB, "jwks_uri": WEB}))
-        new_key = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
+        new_key = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                   "-nodes")
         for name in "web", "maker", "other-maker":
             command(*new_key, "-subj", f"/CN={name}", "-addext", f"subjectAltName=IP:{OUTSIDE}",
                     "-keyout", inputs / f"{name}.key", "-out", inputs / f"{name}.crt")
-            command("openssl", "pkey", "-in", inputs / f"{name}.key", "-pubout", "-out", inputs / f"{name}.pub")
+            command("openssl", "pkey", "-in", inputs / f"{name}.key", "-pubout",
+                    "-out", inputs / f"{name}.pub")
         command(*new_key, "-subj", "/CN=issuer", "-CA", inputs / "maker.crt", "-CAkey", inputs / "maker.key",
                 "-keyout", inputs / "issuer.key", "-out", inputs / "issuer.crt")
         (inputs / "index").touch()

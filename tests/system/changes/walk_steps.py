@@ -31,7 +31,8 @@ class Step:
 
     @property
     def typed(self):
-        return self.line.replace("custos-coordinator ", "custos-coordinator --config /etc/custos/coordinator.toml ")
+        return self.line.replace("custos-coordinator ",
+                                 "custos-coordinator --config /etc/custos/coordinator.toml ")
 
 
 YES = "--yes"
@@ -106,12 +107,12 @@ def joined(name):
 
 def lose_token(device, kind):
     """Deletes the tokens of a bound volume of web-1, and gives that host the ciphertext from the register."""
-    newest = f"max(json.load(sys.stdin), key=lambda key: key[\"made\"])[\"id\"]"
-    return (run(f"id=$(custos --json key list --kind {kind} | python3 -c 'import json, sys; print({newest})')\n"
+    newest = 'import json, sys; print(max(json.load(sys.stdin), key=lambda key: key["made"])["id"])'
+    tokens = f"cryptsetup luksDump {device} | sed -n 's/^ *\\([0-9]*\\): custos.*/\\1/p'"
+    return (run(f"id=$(custos --json key list --kind {kind} | python3 -c '{newest}')\n"
                 f"custos key recover $id --out {kind}.ckek"),
             *(carry(f"{kind}.ckek{ending}", LAPTOP, WEB_1) for ending in ("", ".context")),
-            run(f"for id in $(cryptsetup luksDump {device} | sed -n 's/^ *\\([0-9]*\\): custos.*/\\1/p'); do\n"
-                f"cryptsetup token remove --token-id $id {device}; done", WEB_1))
+            run(f"for id in $({tokens}); do cryptsetup token remove --token-id $id {device}; done", WEB_1))
 
 
 def attested(name):
@@ -424,18 +425,21 @@ ELSEWHERE = {
 }
 
 # These read, or write only the output that was asked for.
-STORE_NOTHING = {f"custos {words.strip()}" for words in """admin list, audit changes, audit export, audit tail,
-    audit verify, backup destination show, backup inspect, backup open-key, backup show, backup verify,
-    cluster status, completion, coordinator list, demo, ek verify, eventlog replay, eventlog show, events,
-    evidence verify, export, host attest, host list, host show, host status, host verdict, host verdicts,
-    host-group get, host-group list, image diff, image explain, image export, image list, image predict,
-    image show, image simulate, inventory list, join-token list, key list, key show, kmip decode, kmip ping,
+STORE_NOTHING = {f"custos {words.strip()}" for words in """
+    admin list, audit changes, audit export, audit tail, audit verify, backup destination show,
+    backup inspect, backup open-key, backup show, backup verify, cluster status, completion,
+    coordinator list, demo, ek verify, eventlog replay, eventlog show, events, evidence verify, export,
+    host attest, host list, host show, host status, host verdict, host verdicts, host-group get,
+    host-group list, image diff, image explain, image export, image list, image predict, image show,
+    image simulate, inventory list, join-token list, key list, key show, kmip decode, kmip ping,
     principal export, provider list, provider retire-check, provider show, provider status, provider why,
     report, role list, role privileges, server list, services drift, services export, services list,
     sign-in show, software list, software packages, software rules, status, task list, task show,
-    token inspect, token keys, token verify, trust list, trust show, user list, vcenter import""".split(",")}
-STORE_NOTHING |= {f"custos-host {words.strip()}" for words in """attest, check-boot, completion, exec, inspect,
-    may-start-guests, show-recovery-key, status, token, vm list""".split(",")} | {"custos-transit list"}
+    token inspect, token keys, token verify, trust list, trust show, user list, vcenter import
+    """.split(",")}
+STORE_NOTHING |= {f"custos-host {words.strip()}" for words in """attest, check-boot, completion, exec,
+    inspect, may-start-guests, show-recovery-key, status, token, vm list""".split(",")}
+STORE_NOTHING.add("custos-transit list")
 # The boot runs these, and they only open or close volumes.
 STORE_NOTHING |= {f"custos-host {words.strip()}" for words in """await-approval, check-root, leave-initramfs,
     open-datasets, prepare-initramfs, unlock-root, unlock-volume""".split(",")}

@@ -51,7 +51,8 @@ class Walk(unittest.TestCase):
         return done.returncode, done.stdout + done.stderr, done.returncode == USAGE
 
     def at_terminal(self, step, agrees):
-        code, screen = type_at_terminal(self.site.machines[step.on], step.typed, "", "yes" if agrees else "no")
+        code, screen = type_at_terminal(self.site.machines[step.on], step.typed, "",
+                                        "yes" if agrees else "no")
         return code, screen, QUESTION in screen
 
     def state(self, step):

@@ -90,7 +90,7 @@ class Keys(KeySite):
     def test_no_record_passes_a_person_off_as_custos_or_shows_what_did_not_happen(self):
         self.certify("eve", "eve", by=self.certify("restore", "restore"))
         self.assertEqual([key["by"] for key in self.keys_of("eve").values()], ["person:restore"])
-        self.stack.custos("cluster", "remove", "nosuch")
+        self.assertEqual(self.call(self.node, "DELETE /cluster/v1/members/nosuch")[0], 200)
         self.assertNotIn("nosuch", self.stack.custos("audit", "changes", "--all"))
 
     def test_a_key_is_removed_while_the_nodes_are_away(self):

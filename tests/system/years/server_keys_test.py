@@ -74,7 +74,9 @@ class ServerKeys(BoundSiteTest):
     def test_an_upgraded_site_reports_key_files_and_ends_the_login_of_init(self):
         self.upgrade_recorded_site()
         self.assertEqual(self.servers_with_key_in_file(LAPTOP), {"n1", "n2"})
-        self.run_on("n2", """systemctl stop custos-node
+        self.assert_needs("n2", "mkdir -p /run/systemd/system; runuser -u custos-node -- custos cluster "
+                          "rotate-node-key --data-dir /var/lib/custos-node --node-key tpm", "systemctl edit")
+        self.run_on("n2", """rmdir /run/systemd/system; systemctl stop custos-node
 runuser -u custos-node -- custos cluster rotate-node-key --data-dir /var/lib/custos-node --node-key file
 systemctl start custos-node""")
         self.assertEqual(self.servers_with_key_in_file(LAPTOP), {"n1"})
@@ -88,6 +90,8 @@ systemctl start custos-node""")
         removed = self.wait_result(LAPTOP, "custos server remove n1 --yes", lambda done: not done.returncode)
         self.assertIn("the login of admin that was stored on n1 has ended", removed.stderr)
         self.assertIn("nothing has changed", self.run_on(LAPTOP, "custos server remove n1").stderr)
+        for group in "server", "cluster", "coordinator":
+            self.assertEqual(self.run_on(LAPTOP, f"custos {group} remove n11 --yes", False).returncode, 66)
         for words in "admin list", f"cluster status --node {node_url('n2')}":
             self.assert_denied("n3", f"custos {words}", "withdrawn")
         self.run_on("n3", "rm -r .config; custos login --local; custos admin list")

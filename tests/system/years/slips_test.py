@@ -45,8 +45,7 @@ class Slips(GuideReader):
             advice = self.slip("n2", line, "is a server already, so nothing was changed.*? `(.+?)`")
         self.assertIn("custos_server_", self.type_line("n2", advice))
         self.slip(LAPTOP, "custos server remove n3", CANCELLED, "no")
-        advice = re.search("named n4.*? `(.+?)`", self.type_line(LAPTOP, "custos server remove n4"))[1]
-        listed = self.type_line(LAPTOP, advice)
+        listed = self.type_line(LAPTOP, self.slip(LAPTOP, "custos server remove n4", "named n4. `(.+?)`"))
         self.assertEqual(re.findall(r"(?m)^(n\d) +up +up", listed), ["n1", "n2", "n3"])
 
     def add_first_host(self):
