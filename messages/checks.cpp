@@ -149,6 +149,7 @@ constexpr auto check_table = std::to_array<check_row>({
     {"refused", concern::other, lasting},
     {"services-revision", concern::other, lasting},
     {"unconfirmed", concern::other, lasting},
+    {"usage", concern::other, lasting},
 });
 
 /// These apply to the other names with the same beginning.

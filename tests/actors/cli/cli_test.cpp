@@ -181,9 +181,9 @@ TEST_F(cli_test, initializes_a_cluster_once) {
   const auto data = (folder / "n1").string();
   const auto admin = (folder / "admin").string();
   const std::vector<std::string> init{
-      "cluster",     "init",        "--data-dir", data,          "--name",
-      "prod",        "--node-name", "n1",         "--addresses", "10.0.0.1,n1.example.org",
-      "--admin-dir", admin,         "--node-key", "file"};
+      "cluster",    "init",        "--data-dir",  data,          "--name",
+      "prod",       "--node-name", "n1",          "--addresses", "10.0.0.1,n1.example.org",
+      "--node-key", "file",        "--admin-dir", admin};
   ASSERT_EQ(call(init), runtime::exit_ok) << complained;
   namespace fs = std::filesystem;
   EXPECT_EQ(fs::status(admin + "/admin.key").permissions(),

@@ -81,10 +81,10 @@ TEST(warnings, enter_the_answer_of_a_change_only_through_the_session) {
 }
 
 TEST(warnings, have_no_other_way_to_standard_error) {
-  const file_counts expected{{"confirm.cpp", 1},                 // a question
-                             {"disaster/recovery_setup.cpp", 1}, // the recovery secret
-                             {"next_step.cpp", 1},               // the error that ends a command
-                             {"session.cpp", 2},                 // say(), and the help
+  const file_counts expected{{"confirm.cpp", 1},                // a question
+                             {"disaster/backup_secret.cpp", 2}, // the recovery secret
+                             {"next_step.cpp", 1},              // the error that ends a command
+                             {"session.cpp", 2},                // say(), and the help
                              {"warn.cpp", 1}};
   EXPECT_EQ(count_in_sources({"std::cerr", "std::clog", "STDERR_FILENO,", "stderr"}), expected)
       << "Print a warning with warn(), and progress with say().";

@@ -493,7 +493,7 @@ class Manual(unittest.TestCase):
 
     def test_programs_packages_and_changelog_have_one_version(self):
         version = subprocess.check_output([f"{BINARIES}/custos", "--version"], text=True).split()[1]
-        for name, pattern in (("CHANGELOG.md", r"\n## (\S+)"), ("debian/changelog", r"\(([\d.]+)"),
+        for name, pattern in (("CHANGELOG.md", r"\n## (\d\S+)"), ("debian/changelog", r"\(([\d.]+)"),
                               ("docs/start/install.md", r"custos-([\d.]+)-")):
             self.assertEqual(re.search(pattern, (ROOT / name).read_text(encoding="utf-8"))[1], version, name)
 

@@ -9,6 +9,7 @@ TEST(examples, are_those_of_one_command) {
             "Examples:\n"
             "  custos host approve\n"
             "  custos host approve db-3 --like\n"
+            "  custos host approve db-3 --boot 8f14e45fceea167a5a36dedd4bea2543 --yes\n"
             "  custos host approve web-1 --as-image web --like");
   EXPECT_EQ(examples_of("custos hos"), "");
 }
