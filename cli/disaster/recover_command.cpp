@@ -234,18 +234,15 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
   if (!has_ended && !of_nodes_with_link(status, &reported_node::node, {"up"}).empty())
     return recover_from_etcd(s, local, status);
   const bool is_node_alone = !has_ended && status.members.size() == 1 && status.log != "etcd";
-  const auto is_single = [](const protocol::coordinator_list& group) {
-    return group.coordinators.size() == 1 && group.log != "etcd";
-  };
-  if (!is_node_alone || !is_true_of_coordinators(local, is_single)) {
+  if (!is_node_alone || has_coordinator_group()) {
     CUSTOS_CHECK(
         agree_on_recovery(s, "This server then goes on alone. The others stop for good when they "
                              "learn of it, and the logins that were made for them end."));
     s.say("Restarting this server without the others...");
     if (!is_node_alone)
       CUSTOS_CHECK(let_node_go_on_alone(a.passphrase_file));
-    CUSTOS_CHECK(let_coordinator_go_on_alone());
   }
+  CUSTOS_CHECK(let_coordinator_go_on_alone());
   CUSTOS_CHECK(withdraw_lost_servers(s, a.passphrase_file));
   warn_of_lost_disks();
   return finish_comeback(s, a.passphrase_file, {});

@@ -244,10 +244,11 @@ async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, membe
   }
   CUSTOS_CO_CHECK(co_await admit_tpm(nodes, known, tpm, is_new_member));
   // A backup from before the host's removal must know its TPM too.
-  if (known.binding.empty() && host.url != protocol::outbound_url) {
+  const bool is_unbound = known.binding.empty();
+  if (is_unbound && host.url != protocol::outbound_url) {
     CUSTOS_CO_CHECK(in.known->keep_last_tpm(host, tpm.keys.front()));
   }
-  co_return known.binding.empty();
+  co_return is_unbound;
 }
 
 later<void> admit_new_members(const rooms& in, std::vector<member> hosts, admission_by reason) {

@@ -165,9 +165,9 @@ ON_A_HOST = (
     *lose_token("/dev/vda2", "root"),
     Step("custos-host restore-root /dev/vda2 --ciphertext root.ckek --key-slot $(cat slot)", on=WEB_1),
     Step("custos-host unbind-root /dev/vda2 --password-file phrase", on=WEB_1),
-    Step("custos-host software on --no-rebuild", on=WEB_1),
+    Step("custos-host software on --no-rebuild", on=WEB_1, shows="ls /etc/apt/apt.conf.d"),
     act("custos-host software upload --if-needed", on=WEB_1),
-    Step("custos-host software off --no-rebuild", YES, on=WEB_1),
+    Step("custos-host software off --no-rebuild", YES, on=WEB_1, shows="ls /etc/apt/apt.conf.d"),
     new("custos-transit add backups", on=WEB_1),
     Step("custos-transit remove backups", YES, on=WEB_1),
 )
@@ -381,7 +381,8 @@ SERVERS = (
     *THREE_SERVERS,
     run("systemctl stop custos-coordinator", N3),
     Step("custos coordinator remove n3", YES),
-    Step("custos cluster leave --node https://n3.example.org", YES),
+    Step("custos cluster leave --node https://n3.example.org", YES,
+         until="custos inventory list > members && ! grep -w n3 members"),
     run("custos server set-aside --yes", N3),
     give("custos cluster token", "token", to=N3),
     Step("custos cluster join --token-file token --node-name n4 --addresses n3.example.org --node-key file "
