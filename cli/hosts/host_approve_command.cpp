@@ -221,7 +221,7 @@ bool is_alike(const approval_step& named, const approval_step& other) {
 result<host_state> find_named_host(session& s, const std::vector<coordinator::listed_host>& all,
                                    const std::string& name) {
   if (const auto listed = std::ranges::find(all, name, &host_state::host); listed != all.end())
-    return host_state(*listed);
+    return static_cast<const host_state&>(*listed);
   CUSTOS_CHECK(s.ask("GET", below(judged_hosts(s), "/" + segment(name))));
   host_state out;
   out.host = name;

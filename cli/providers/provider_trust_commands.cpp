@@ -30,7 +30,7 @@ struct provider_trust_arguments {
 };
 
 /// The one member that is asked for; the whole answer if it has another form.
-const bj::value& member_or_all(const bj::value& answer, std::string_view name) {
+bj::value member_or_all(const bj::value& answer, std::string_view name) {
   const auto* const found = member_of(answer, name);
   return found == nullptr ? answer : *found;
 }
@@ -108,7 +108,7 @@ result<bj::array> trusted_with(session& s, const std::string& path,
   bj::array out;
   if (!replace) {
     CUSTOS_TRY(const auto answer, s.ask("GET", path + "/peer-certs/trusted"));
-    if (const auto& list = member_or_all(answer, "certificates"); list.is_array())
+    if (const auto list = member_or_all(answer, "certificates"); list.is_array())
       out = list.get_array();
   }
   std::set<std::string> known;

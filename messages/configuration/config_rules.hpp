@@ -24,7 +24,7 @@ struct text {
       return bad("", expected);
     return given;
   }
-  static const std::string& print(const std::string& x) { return x; }
+  static std::string print(const std::string& x) { return x; }
 };
 
 inline bool is_not_empty(std::string_view given) {

@@ -42,7 +42,7 @@ constexpr auto restrictions =
                                 {object_kind::key_provider, "host_groups", "[]"}});
 
 /// Returns the part of a document that has its restrictions.
-const bj::object& restrictions_in(object_kind kind, const bj::object& document) {
+bj::object restrictions_in(object_kind kind, const bj::object& document) {
   return kind == object_kind::key_provider ? json::object_of(document, "access") : document;
 }
 
@@ -50,7 +50,9 @@ const bj::object& restrictions_in(object_kind kind, const bj::object& document) 
 std::vector<std::string> fill_restrictions(object_kind kind, const bj::object& stored,
                                            const bj::object& written, bj::object& into,
                                            bool keeps) {
-  auto mentioned = restrictions_in(kind, written); // This is a copy, since `into` may be the same.
+  // These are copies, since `into` may be the same object.
+  auto mentioned = restrictions_in(kind, written);
+  const auto before = restrictions_in(kind, stored);
   for (const auto& one : restrictions)
     if (json::value_of(mentioned, one.name).is_null() && std::string_view(one.lifted) != "null")
       mentioned.erase(one.name);
@@ -60,7 +62,7 @@ std::vector<std::string> fill_restrictions(object_kind kind, const bj::object& s
                            !json::array_of(mentioned, "host_groups").empty();
   std::vector<std::string> out;
   for (const auto& one : restrictions) {
-    const auto* const value = restrictions_in(kind, stored).if_contains(one.name);
+    const auto* const value = before.if_contains(one.name);
     if (one.kind != kind || value == nullptr || *value == bj::parse(one.lifted) ||
         mentioned.contains(one.name) || (names_hosts && one.name.starts_with("host")))
       continue;

@@ -133,7 +133,9 @@ void register_keeper::set_leaving(std::string node, bool is_leaving, std::functi
 
 void register_keeper::note_own_removal(bool is_leaving) {
   if (!is_leaving) {
-    if (removals_open_ != 0 && --removals_open_ == 0)
+    if (removals_open_ == 0)
+      return;
+    if (--removals_open_ == 0)
       inbox_->set_leaving(false);
     return;
   }
