@@ -59,8 +59,8 @@ class JoinedSiteTest(unittest.TestCase):
             shutil.copytree(s.hosts[disk_of]["dir"] / "data", h["dir"] / "data")
             (h["dir"] / "data/ak.tpm").unlink()
         earlier = len(s.log_of(machine)) if (s.folder / f"{machine}.log").exists() else 0
-        named = () if name == "" else (f"--name={name or machine}",)
-        s.start(machine, s.binaries / "custos-host", *named, "--data-dir", h["dir"] / "data",
+        naming = () if name == "" else (f"--name={name or machine}",)
+        s.start(machine, s.binaries / "custos-host", *naming, "--data-dir", h["dir"] / "data",
                 "--socket", h["socket"], "--tcti", h["tcti"], "--event-log", h["log"], "--ima-log", h["ima"],
                 "--os-log", h["dir"] / "none", "--ops-listen", "off", *options)
         wait_for(f"{machine} listens", lambda: "host.listening" in s.log_of(machine)[earlier:])

@@ -39,7 +39,7 @@ class Table(unittest.TestCase):
                             "it stores nothing. Delete those of the second set from the lists.")
 
     def test_the_tests_for_the_other_commands_exist(self):
-        for file, case in ELSEWHERE.values():
+        for _, (file, case) in ELSEWHERE.items():
             self.assertIn(f"def {case}(", (machines.HERE / file).read_text())
 
 

@@ -266,9 +266,9 @@ class NewSite(unittest.TestCase):
         server.run(f"echo '{secret}' > secret")
         self.assertTrue(self.opens("--passphrase-file secret"))
 
-        for command in init, "backup enable":
-            self.assertNotIn("recovery_secret", self.custos("n1", f"{command} --secret-file -"))
-            server.run(f"custos {command} --secret-file secret; custos {command} --secret-file moved\n"
+        for words in init, "backup enable":
+            self.assertNotIn("recovery_secret", self.custos("n1", f"{words} --secret-file -"))
+            server.run(f"custos {words} --secret-file secret; custos {words} --secret-file moved\n"
                        "test ! -e moved")
             self.assertEqual(server.run(f"custos {command} --secret-file notes", check=False).returncode, 64)
         self.assertEqual(self.custos("n1", "backup create --node n1 --out two")["recipients"], key)

@@ -81,13 +81,13 @@ class Formats(Test):
         self.opens()
         self.same("what is held", self.held(), before)
 
-    def uninstalls(self, command, packages, kept):
+    def uninstalls(self, remove, packages, kept):
         """A bound volume stops the removal. With consent it stops everything, and leaves only data and the
         files `kept`."""
         self.run("mkdir /etc/custos/root; echo {} >/etc/custos/root/initramfs.json")
-        self.refused(f"{command} custos-host-initramfs", BOUND)
+        self.refused(f"{remove} custos-host-initramfs", BOUND)
         self.run("test -e /usr/libexec/custos-initramfs/functions")
-        self.said = self.output(f"env CUSTOS_YES=1 {command} {packages}")
+        self.said = self.output(f"env CUSTOS_YES=1 {remove} {packages}")
         self.same("warnings", self.said.count("custos: warning"), 0)
         self.same("units", self.run("systemctl list-units --no-legend --state=active 'custos*'").stdout, "")
         for program in PROGRAMS:

@@ -100,7 +100,7 @@ custos audit export | sed 's/^/logs: /; s/$/\\r/' > records/custos.log.1; mv eve
     def test_a_hand_over_on_a_restored_site_warns_if_the_host_has_not_listed_all_keys(self):
         self.set_up_new_site()
         self.add_second_host()
-        self.run_on("n1", f"custos backup daily --out backups; mkdir records")
+        self.run_on("n1", "custos backup daily --out backups; mkdir records")
         self.restore_on_new("n2", "n1")
         self.run_on(HOST, f"""systemctl stop custos-host; cd {TPM_FOLDER}{POWER_OFF}
 rm -r state; mkdir state
@@ -133,7 +133,7 @@ custos host remove {HOST} --yes; custos audit export > records/site.log""")
         self.set_up_new_site()
         for name in "ann", "bob", "eve":
             self.accept_invitation(name)
-        self.run_on("n1", f"custos backup daily --out backups; mkdir records")
+        self.run_on("n1", "custos backup daily --out backups; mkdir records")
         made = time.time()
         wait_for("the next second", lambda: time.time() >= made + 1)
         self.accept_invitation("eve")
@@ -146,7 +146,7 @@ custos host remove {HOST} --yes; custos audit export > records/site.log""")
         self.set_up_new_site()
         for name in "ann", "bob":
             self.accept_invitation(name)
-        self.run_on("n1", f"""custos user add eve --roles Auditor --password-file secret
+        self.run_on("n1", """custos user add eve --roles Auditor --password-file secret
 custos backup daily --out old; mkdir records""")
         made = time.time()
         wait_for("the next second", lambda: time.time() >= made + 1)
@@ -161,7 +161,7 @@ custos backup daily --out backups; cp old/*-coordinator.* backups/*-coordinator.
 
     def test_a_second_restore_removes_a_user_whom_the_first_has_brought_back(self):
         self.set_up_new_site()
-        self.run_on("n1", f"""custos user add ann --roles Auditor --password-file secret
+        self.run_on("n1", """custos user add ann --roles Auditor --password-file secret
 custos user add eve --roles Auditor --password-file secret
 custos backup daily --out backups; mkdir records""")
         made = time.time()

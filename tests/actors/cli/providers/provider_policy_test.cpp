@@ -46,8 +46,9 @@ TEST(provider_policy, changes_only_the_claims_that_are_named) {
     return request_of(options, R"({"access":{"claims":{"phase":["initramfs"],"tpm":["maker"]}}})")
         .at_pointer("/access/claims");
   };
-  EXPECT_EQ(claims_after("--claim status=affirming --claim tpm=listed --claim tpm=token"),
-            bj::parse(R"({"phase":["initramfs"],"tpm":["listed","token"],"status":["affirming"]})"));
+  EXPECT_EQ(
+      claims_after("--claim status=affirming --claim tpm=listed --claim tpm=token"),
+      bj::parse(R"({"phase":["initramfs"],"tpm":["listed","token"],"status":["affirming"]})"));
   EXPECT_EQ(claims_after("--claim tpm=none --claim ima=none"),
             bj::parse(R"({"phase":["initramfs"]})"));
   EXPECT_EQ(claims_after("--claim none --claim ima=true"), bj::parse(R"({"ima":["true"]})"));
