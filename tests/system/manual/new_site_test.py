@@ -270,7 +270,7 @@ class NewSite(unittest.TestCase):
             self.assertNotIn("recovery_secret", self.custos("n1", f"{words} --secret-file -"))
             server.run(f"custos {words} --secret-file secret; custos {words} --secret-file moved\n"
                        "test ! -e moved")
-            self.assertEqual(server.run(f"custos {command} --secret-file notes", check=False).returncode, 64)
+            self.assertEqual(server.run(f"custos {words} --secret-file notes", check=False).returncode, 64)
         self.assertEqual(self.custos("n1", "backup create --node n1 --out two")["recipients"], key)
 
     def test_replacing_the_recovery_secret_needs_consent_and_a_new_file(self):
