@@ -42,7 +42,7 @@ class Kept(JoinedSiteTest):
         self.join("web-2", token=self.token("--host-group", "hr"))
         self.reboot("web-2", "6.1.0-2", "failed")
         self.custos("host", "approve", "web-2", "--as-image", "db", "--yes")
-        self.custos("trust", "deny", "stolen", "--host", "web-1")
+        self.custos("trust", "deny", "stolen", "--host", "web-1", "--yes")
         self.custos("host-group", "create", "unused", "--hosts", "web-1")
         key = self.create_key("web-2", "--owner", "group:hr")
         rows = s.custos_json("apply", "-f", file, "--prune")
@@ -90,7 +90,7 @@ class Kept(JoinedSiteTest):
 
         log = ("--event-log", host["log"])
         _, first = add_version(13, *log, "--ima-log", host["ima"], "--secure-boot", "log",
-                               "--pcrs", "0-4,6-9,12-14")
+                               "--pcrs", "0-4,6-9,12-14", then=["--yes"])
         self.custos("image", "delete", "web", "12.8", "--yes")
         self.start_agent("web-1")
         s.wait_state("web-1", "attested")

@@ -213,8 +213,9 @@ HOSTS = (
     Step("custos host bind web-9 --ek in/web.pub"),
     Step("custos host forget web-9", YES),
     act("custos host admit web-1"),
-    run("custos host join-token"),
-    remember("join-token list", '[0]["id"]', "token-id"),
+    run("custos host join-token --uses 77"),
+    run("custos --json join-token list | python3 -c 'import json, sys; print(*(one[\"id\"] for one in "
+        "json.load(sys.stdin) if one[\"uses\"] == 77))' > token-id"),
     Step("custos join-token revoke $(cat token-id)", YES),
     Step("custos host remove web-4", YES),
 )

@@ -137,7 +137,7 @@ class Callers(unittest.TestCase):
         self.assertEqual(s.run(*command, check=False).returncode, 69, "it runs")
         s.stop("coordinator")
         s.run(*command)
-        self.assertEqual(s.run(*command, check=False).returncode, 73, "there is one")
+        self.assertEqual(s.run(*command, check=False).returncode, 0, "it has been added already")
         s.start_coordinator()
 
     def test_callers(self):

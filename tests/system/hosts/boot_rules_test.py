@@ -9,6 +9,7 @@ import unittest
 import uuid
 
 from hosts.recorded_log import NEW_KERNEL, OLD_KERNEL, RECORDED, Boot, play
+from joined_site import named
 from stack import Stack, test_arguments
 
 DATABASES = uuid.UUID("d719b2cb-3d3a-4596-a3bc-dad00e67656f").bytes_le
@@ -82,7 +83,7 @@ class BootRules(unittest.TestCase):
     def test_the_previous_kernel_boots_from_the_menu_of_an_approved_update(self):
         self.import_image()
         self.assertIn("is not known", self.boot(Boot(NEW_KERNEL))["message"])
-        self.stack.custos("host", "approve", "a", "--yes")
+        self.stack.custos("host", "approve", "a", "--yes", *named(self.stack, "a"))
         self.assertTrue(self.boot(with_grubenv(previous_from_menu(), b"grub-reboot"))["accepted"])
         self.assertTrue(self.boot(with_grubenv(Boot(NEW_KERNEL), b"the boot after it"))["accepted"])
         self.stack.custos("host", "approve", "a", "--withdraw", "--yes")

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 from administrator import make_native_provider
+from joined_site import named
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
@@ -54,7 +55,7 @@ class HostFacts(unittest.TestCase):
         s = self.stack
         for kernel in ("6.1.0-1", "6.1.0-18"):
             self.reboot("web-2", kernel, "ro apparmor=0")
-            s.custos("host", "approve", "web-2", "--yes")
+            s.custos("host", "approve", "web-2", "--yes", *named(s, "web-2"))
             s.wait_state("web-2", "attested")
         self.assertRegex(self.line_of("web-2"), r"6\.1\.0-18\* .*command line: \+apparmor=0$")
         self.assertNotIn("command line", self.line_of("web-1"))

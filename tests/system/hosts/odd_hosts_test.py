@@ -32,7 +32,7 @@ class OddHosts(JoinedSiteTest):
         self.boot_with_unlogged(0)
         self.assertIn("does not explain PCR 0", self.approve_as("odd", is_unusual=True))
         self.boot_with_unlogged(4)
-        self.assertIn("no image was imported", self.approve_as("false", code=1, is_unusual=True))
+        self.assertIn("no image was imported", self.approve_as("false", code=1))
         self.stack.hosts["web-1"]["log"].write_bytes(b"")
         self.assertIn("is empty", self.approve_as("silent", is_unusual=True))
 

@@ -104,7 +104,7 @@ class OperatorsDay(unittest.TestCase):
         s.children["web-2"].send_signal(19)  # SIGSTOP: it is there and says nothing
         try:
             began = time.monotonic()
-            said = self.type("custos status", 0)
+            said = self.type("custos status", 1)
             took = time.monotonic() - began
             self.assertRegex(said, r"29 attested, 1 away")
             print(f"the status took {took:.2f} s")
@@ -205,7 +205,7 @@ class OperatorsDay(unittest.TestCase):
     def undo_last_change(self):
         """Runs the command that `audit changes` prints."""
         undo = self.stack.custos_json("audit", "changes", "--since", "yesterday")[-1]["undo"]
-        self.stack.custos(*shlex.split(undo)[1:])
+        self.stack.custos(*shlex.split(undo)[1:], "--yes")
 
     def test_6h_a_revoked_key(self):
         self.type(f"custos key revoke {self.disk_key_id()} --reason stolen --yes")

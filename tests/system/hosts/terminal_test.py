@@ -106,7 +106,7 @@ class Terminal(unittest.TestCase):
 
     def test_3_tokens_show_their_kind(self):
         for command, kind in (("cluster token", "server"), ("host join-token", "host"),
-                              ("admin token ann", "login")):
+                              ("admin token ann --role operator", "login")):
             self.assertIn(f"custos_{kind}_AQA", self.custos(command))
             self.assertRegex(self.stack.custos(*command.split()), "^AQA")
 
@@ -214,7 +214,8 @@ class Terminal(unittest.TestCase):
         wait_for("another node leads and misses n1",
                  lambda: re.search(r"(?s)2 of 3 nodes up, and n[23] leads.*`custos cluster remove n1`",
                                    self.custos("cluster status")))
-        self.assertRegex(self.custos("cluster remove n1"), "fewer than three nodes.*\nn1 is no longer a node")
+        self.assertRegex(self.custos("cluster remove n1 --yes"),
+                         "fewer than three nodes.*\nn1 is no longer a node")
         wait_for("n1 is gone", lambda: "2 of 2 nodes" in s.custos("status", check=False).stdout)
         token = self.folder / "n4.token"
         self.custos(f"cluster token --node n2 --out {token}")

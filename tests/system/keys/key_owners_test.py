@@ -367,7 +367,7 @@ class Owners(Site):
             "partial": {"type": "native", "owners": {"machine_group": "a"}}}}}}))
         s.custos("apply", "-f", file)
         file.write_text(file.read_text().replace('"a"', '"b"'))
-        s.custos("apply", "-f", file)
+        s.custos("apply", "-f", file, "--yes")
         s.custos("apply", "-f", file, "--dry-run")
         for name in ("disk", "applied", "partial"):
             self.assertEqual(s.custos_json("provider", "show", name)["custos"]["owners"]["new_keys"], "host")
