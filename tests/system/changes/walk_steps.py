@@ -115,6 +115,12 @@ def lose_token(device, kind):
             run(f"for id in $({tokens}); do cryptsetup token remove --token-id $id {device}; done", WEB_1))
 
 
+def forgotten(server):
+    """Returns a script that succeeds once the coordinator has dropped this server and its services."""
+    return ("custos inventory list > known; custos --cluster fleet services list >> known\n"
+            f"! grep -w {server} known")
+
+
 def attested(name):
     return f"custos host attest {name}"
 
@@ -382,14 +388,13 @@ SERVERS = (
     *THREE_SERVERS,
     run("systemctl stop custos-coordinator", N3),
     Step("custos coordinator remove n3", YES),
-    Step("custos cluster leave --node https://n3.example.org", YES,
-         until="custos inventory list > members && ! grep -w n3 members"),
+    Step("custos cluster leave --node https://n3.example.org", YES, until=forgotten(N3)),
     run("custos server set-aside --yes", N3),
     give("custos cluster token", "token", to=N3),
     Step("custos cluster join --token-file token --node-name n4 --addresses n3.example.org --node-key file "
          "--data-dir out/n4", on=N3, kind=Kind.MAKES_ONCE),
     Step("custos cluster remove n4", YES),
-    Step("custos server remove n2", YES),
+    Step("custos server remove n2", YES, until=forgotten(N2)),
     run("custos backup daily && tar --create --file backups.tar --directory /var/backups custos", N1),
     carry("backups.tar", N1, SPARE),
     run("tar --extract --file backups.tar", SPARE),

@@ -234,13 +234,14 @@ class OperatorsDay(unittest.TestCase):
         s.stop("coordinator", 9)
         self.assertEqual(self.key_of("web-3", "disk").returncode, 0)
         s.start_coordinator()
-        wait_for("all is well again", lambda: s.custos("status", check=False).returncode == 0)
+        is_well = ("status", "--ignore", "key-refused")  # A host has asked for a revoked key.
+        wait_for("all is well again", lambda: s.custos(*is_well, check=False).returncode == 0)
 
     def test_8_a_colleague_who_may_look(self):
         s = self.stack
         self.type("custos admin add ann --read-only --out-dir FOLDER", FOLDER=self.folder)
         ann = {"CUSTOS_CERT": str(self.folder / "ann.crt"), "CUSTOS_KEY": str(self.folder / "ann.key")}
-        self.assertEqual(s.custos("status", check=False, environment=ann).returncode, 0)
+        s.custos("status", "--ignore", "key-refused", environment=ann)
         refused = s.custos("provider", "delete", "disk", "--yes", check=False, environment=ann)
         self.assertEqual(refused.returncode, DENIED, refused.stderr)
         self.assertIn("ann", self.type("custos admin list"))
@@ -256,7 +257,7 @@ class OperatorsDay(unittest.TestCase):
         said = self.type("custos provider delete disk", USAGE)
         self.assertIn("--yes", said)
         said = self.type("custos image delete web", USAGE)
-        self.assertRegex(said, r"\b\d\d hosts run web 12\.8\b")
+        self.assertRegex(said, r"\b\d\d hosts \(.*\) would fail attestation")
         self.type("custos trust remove tpm-maker", USAGE)
 
     def test_it_can_be_watched(self):
