@@ -245,7 +245,7 @@ class OperatorsDay(unittest.TestCase):
         refused = s.custos("provider", "delete", "disk", "--yes", check=False, environment=ann)
         self.assertEqual(refused.returncode, DENIED, refused.stderr)
         self.assertIn("ann", self.type("custos admin list"))
-        self.type("custos admin remove ann")
+        self.type("custos admin remove ann --yes")
         self.assertEqual(s.custos("status", check=False, environment=ann).returncode, DENIED)
 
     def test_9_who_changed_what(self):
