@@ -249,7 +249,7 @@ class OperatorsDay(unittest.TestCase):
         self.assertEqual(s.custos("status", check=False, environment=ann).returncode, DENIED)
 
     def test_9_who_changed_what(self):
-        self.type("custos provider set disk --images web")
+        self.type("custos provider set disk --images web --yes")  # The restarted nodes may lack verdicts.
         self.assertRegex(self.type("custos audit changes --since yesterday"),
                          r"admin +provider disk +images: any -> web")
 
